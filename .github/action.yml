@@ -123,7 +123,7 @@ runs:
         GH_ENTERPRISE_TOKEN: ${{ inputs.token }}
         REPOSITORY: ${{ github.repository }}
         DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
-        HEAD_SHA: ${{ inputs.commit || github.event.workflow_run.head_sha }}
+        HEAD_SHA: ${{ inputs.commit }}
         ACTOR: ${{ github.triggering_actor }}
       run: bash "$GITHUB_ACTION_PATH/action/approval.sh"
     - name: Merge the approved commit
@@ -131,7 +131,7 @@ runs:
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
-        APPROVED_SHA: ${{ inputs.commit || github.event.workflow_run.head_sha }}
+        APPROVED_SHA: ${{ inputs.commit }}
         DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
       run: bash "$GITHUB_ACTION_PATH/action/merge.sh"
     - name: Choose the version

@@ -72,10 +72,6 @@ build_packages() {
   ln -s "$(realpath "$target/packages")" "$builds/packaged/packages"
 }
 
-check_api() {
-  tests/api/test_check.py && CARGO_TARGET_DIR=$target/api tests/api/check.py
-}
-
 # Runs the tests that a profile in .config/nextest.toml selects, on the programs that one Cargo profile has built.
 nextest_stage() { # NAME NEXTEST_PROFILE CARGO_PROFILE OPTION...
   local report=target/nextest/$2/junit.xml

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [local, api, hosts 1/3, hosts 2/3, hosts 3/3]
+        part: [local, hosts 1/3, hosts 2/3, hosts 3/3]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # Test hosts need root on Debian. They are containers too, with overlays that cannot be on the overlay of this one.
@@ -37,7 +37,7 @@ jobs:
           path: |
             ${{ env.WORK }}/.cargo/registry
             ${{ env.WORK }}/engine/target
-          key: ${{ matrix.part == 'api' && 'api' || 'tests' }}-${{ hashFiles('Cargo.toml', 'Cargo.lock', '.cargo/config.toml') }}
+          key: tests-${{ hashFiles('Cargo.toml', 'Cargo.lock', '.cargo/config.toml') }}
       - run: .ci/run ${{ matrix.part }}
       - name: Keep only the dependencies for the cache
         run: cd "$WORK/engine" && CARGO_HOME=$WORK/.cargo cargo clean --workspace --profile quick

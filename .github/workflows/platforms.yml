@@ -1,4 +1,4 @@
-# Runs tests/platforms/check on the platforms that the test hosts cannot provide. Update engine/docs/support.md from the results.
+# Runs tests/tools/platforms/check on the platforms that the test hosts cannot provide. Update engine/docs/support.md from the results.
 name: Platforms
 on:
   schedule:
@@ -21,9 +21,9 @@ jobs:
       - uses: ./.github/toolchain
       - run: cargo install --locked --path engine
       - if: runner.os == 'macOS'
-        run: tests/platforms/check -i localhost, -c local
+        run: tests/tools/platforms/check -i localhost, -c local
       - if: runner.os == 'Linux'
-        run: tests/platforms/check -i localhost, -c local --tags all,system && tests/run
+        run: tests/tools/platforms/check -i localhost, -c local --tags all,system && tests/run
 
   build:
     runs-on: ubuntu-24.04
@@ -64,7 +64,7 @@ jobs:
       - run: |
           echo '{plugin: machines, machines: [{name: guest, image: ${{ matrix.image }}, memory: 2G}]}' >vms.yaml
           engine machines up -i vms.yaml
-          tests/platforms/check -i vms.yaml --tags all,system
+          tests/tools/platforms/check -i vms.yaml --tags all,system
           engine machines destroy -i vms.yaml --yes
 
   rhel-family-container:
@@ -86,4 +86,4 @@ jobs:
       - run: |
           docker run --detach --init --name guest '${{ matrix.image }}' sleep infinity
           echo 'guest ansible_connection=docker' >hosts
-          tests/platforms/check -i hosts --tags all,system
+          tests/tools/platforms/check -i hosts --tags all,system

@@ -83,7 +83,7 @@ jobs:
           export ENGINE_REPOSITORY=http://127.0.0.1:8000 PATH=$HOME/.local/bin:$PATH
           curl -fsS --retry 8 --retry-connrefused "$ENGINE_REPOSITORY/releases/download/$GITHUB_REF_NAME/install.sh" | sh
           engine --version | grep -F "${GITHUB_REF_NAME#v} (${GITHUB_SHA:0:12})"
-          tests/platforms/check -i localhost, -c local
+          tests/tools/platforms/check -i localhost, -c local
 
   install-macos:
     needs: build

@@ -14,20 +14,17 @@ mod walk;
 
 use inventory::Inventory;
 use language::diagnostic::Diagnostic;
+use language::offline::{self, Cause, CauseKind};
 use language::template::Templates;
-use language::unstable::offline::{self, Cause, CauseKind};
 use playbook::Loader;
 use run::graph::check::has_template;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use variables::VariableUse;
 
-#[doc(hidden)]
-pub use crate::compat::check::*;
-
 /// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Severity {
+pub(crate) enum Severity {
     /// The task or file will fail when it is reached.
     Error,
     /// Suspicious, but possibly intentional.
@@ -36,7 +33,7 @@ pub enum Severity {
 
 /// An error or a likely mistake.
 #[derive(Debug, Clone)]
-pub struct Finding {
+pub(crate) struct Finding {
     /// The severity of the finding.
     pub weight: Severity,
     /// The message and its location.
@@ -45,7 +42,7 @@ pub struct Finding {
 
 /// The result of a check.
 #[derive(Debug, Default)]
-pub struct Report {
+pub(crate) struct Report {
     /// Deduplicated findings, sorted by file and line.
     pub findings: Vec<Finding>,
     /// The number of files read.
@@ -60,14 +57,14 @@ pub struct Report {
 
 impl Report {
     /// Returns the number of findings with this severity.
-    pub fn count(&self, severity: Severity) -> usize {
+    pub(crate) fn count(&self, severity: Severity) -> usize {
         self.findings.iter().filter(|finding| finding.weight == severity).count()
     }
 }
 
 /// Checks playbooks, task files and role directories. With an inventory, undefined variables are
 /// errors.
-pub fn check(
+pub(crate) fn check(
     paths: &[PathBuf],
     inventory: Option<&Inventory>,
     extra_var_names: &[String],
@@ -78,7 +75,7 @@ pub fn check(
     if let Some(inventory) = inventory {
         walker.variable_usage.define_inventory_variables(inventory);
         walker.conditions.record_inventory_types(inventory);
-        walker.warn_once(run::rules::unstable::unknown_kind_warnings(inventory, None));
+        walker.warn_once(run::rules::ineffective::unknown_kind_warnings(inventory, None));
     }
     for name in extra_var_names {
         walker.variable_usage.define(name);

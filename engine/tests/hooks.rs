@@ -90,10 +90,12 @@ fn the_action_plans_and_applies_what_was_planned() {
     assert_eq!(std::fs::read_to_string(&target).unwrap(), "two words");
 }
 
-/// Runs a module of `tests/forges`, which tests an integration against a mock of the forge's API.
+/// Runs a module of `tests/tools/forges`, which tests an integration against a mock of the forge's API.
 fn test_against_mock(module: &str) {
     let mut python = Command::new("python3");
-    python.args(["-B", "-m", "unittest", module]).current_dir(repository_path("tests/forges"));
+    python
+        .args(["-B", "-m", "unittest", module])
+        .current_dir(repository_path("tests/tools/forges"));
     launcher::run(python.env("ENGINE", launcher::ENGINE), 0);
 }
 

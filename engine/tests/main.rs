@@ -12,7 +12,6 @@ mod manual;
 mod planning;
 mod properties;
 mod reading;
-mod released;
 mod runs;
 mod source_builds;
 mod structure;

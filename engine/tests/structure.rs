@@ -1,5 +1,5 @@
-//! Checks module declarations and imports: no cycles between the top-level modules of a crate, no
-//! deprecated aliases, and no forgotten test files.
+//! Checks module declarations and imports: no cycles between the top-level modules of a crate, and no
+//! forgotten test files.
 
 use crate::support::source::{SourceModule, product_modules, read_crate};
 use petgraph::algo::tarjan_scc;
@@ -23,58 +23,13 @@ fn repository_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(name)
 }
 
-/// Returns the `compat` modules of all crates under `engine` and `modules`, and the other modules.
-fn compat_and_other_modules() -> (Vec<SourceModule>, Vec<SourceModule>) {
+/// Returns the modules of all crates under `engine` and `modules`.
+fn all_modules() -> Vec<SourceModule> {
     let mut crates = vec![repository_path("engine"), repository_path("modules")];
-    for facade in crates.clone() {
-        crates.extend(std::fs::read_dir(facade).unwrap().map(|entry| entry.unwrap().path()));
+    for parent in crates.clone() {
+        crates.extend(std::fs::read_dir(parent).unwrap().map(|entry| entry.unwrap().path()));
     }
-    let modules = crates.iter().flat_map(|directory| product_modules(&directory.join("src")));
-    modules.partition(|module| module.name.iter().any(|name| name == "compat"))
-}
-
-#[test]
-fn deprecated_paths_are_not_used() {
-    let (compat, others) = compat_and_other_modules();
-    for (name, directory) in [("modules", "modules/src"), ("host", "modules/host/src")] {
-        let directory = repository_path(directory);
-        let deprecated: BTreeSet<&String> = compat
-            .iter()
-            .filter(|module| module.file.starts_with(&directory) && module.name == ["compat"])
-            .flat_map(|module| &module.paths)
-            .filter_map(|path| path.alias.as_ref().or(path.segments.last()))
-            .collect();
-        assert!(deprecated.len() > 10, "{deprecated:?}");
-        for module in &others {
-            let root = if module.file.starts_with(&directory) { "crate" } else { name };
-            let mut paths = module.paths.iter().map(|path| &path.segments);
-            // An imported module shadows a crate of the same name.
-            if paths.clone().any(|path| path.last().is_some_and(|last| last == root)) {
-                continue;
-            }
-            let used = paths.find(|path| path[0] == root && deprecated.contains(&path[1]));
-            assert_eq!(used, None, "{}", module.file.display());
-        }
-    }
-}
-
-/// Finds uses of an old item name by its path. Clippy finds uses of old method names.
-#[test]
-fn deprecated_item_names_are_not_used() {
-    let (compat, others) = compat_and_other_modules();
-    // The previous test covers the aliases at the crate root.
-    let old_names: BTreeSet<(&String, &String)> = compat
-        .iter()
-        .filter(|module| module.file.ends_with("compat.rs") && module.name.len() > 1)
-        .flat_map(|module| &module.paths)
-        .filter_map(|path| Some((path.segments.iter().nth_back(1)?, path.alias.as_ref()?)))
-        .collect();
-    assert!(old_names.len() > 100, "{old_names:?}");
-    for module in &others {
-        let mut pairs = module.paths.iter().flat_map(|path| path.segments[1..].windows(2));
-        let used = pairs.find(|pair| old_names.contains(&(&pair[0], &pair[1])));
-        assert_eq!(used, None, "{}", module.file.display());
-    }
+    crates.iter().flat_map(|directory| product_modules(&directory.join("src"))).collect()
 }
 
 #[test]
@@ -84,7 +39,7 @@ fn modules_have_no_import_cycles() {
         let modules = product_modules(&repository_path(directory));
         let mut imports = DiGraphMap::<&str, ()>::new();
         for module in &modules {
-            let Some(importer) = module.name.first().filter(|name| *name != "compat") else {
+            let Some(importer) = module.name.first() else {
                 continue;
             };
             for path in module.paths.iter().map(|path| &path.segments) {
@@ -182,7 +137,7 @@ fn every_test_file_is_declared() {
 /// The local files lack the accounts of a directory, and the C library's lookups lack NSS plugins.
 #[test]
 fn names_are_resolved_by_the_name_service() {
-    for module in compat_and_other_modules().1 {
+    for module in all_modules() {
         let text = std::fs::read_to_string(&module.file).unwrap();
         let bypass = text.lines().take_while(|line| *line != "#[cfg(test)]").find(|line| {
             line.contains("to_socket_addrs")

@@ -26,30 +26,22 @@ mod session;
 mod shutdown;
 mod streams;
 mod suspension;
-pub mod undo;
 pub(crate) mod work;
 
-#[doc(hidden)]
-pub mod unstable {
-    pub use super::streams::negotiate_encryption;
-}
+pub use streams::negotiate_encryption;
 
 use crate::registry;
-use contents::{BundledContents, ChunkData, ContentFetcher, Delivery, MAX_BUFFERED_CHUNKS};
+use contents::{ChunkData, ContentFetcher, Delivery, MAX_BUFFERED_CHUNKS};
 use contract::module::Module;
 use forwarder::Forwarder;
 use handover::{Download, Handover, VerifiedFullAgent};
 use host::files::sync_directories;
-use host::packages::installed_files;
-use host::processes::background::Job;
 use host::processes::command::systemd_scope;
-use host::rollback;
 use host::state::{leftovers, pending_handlers, run_lock, store};
-use host::{BlobSource, Host};
+use host::{BlobSource, Host, rollback};
 use link::Link;
 use output::MessageWriter;
-use protocol::messages::{LockResponse, RunIdentity};
-use protocol::wire::{FromAgent, Hello, ToAgent};
+use protocol::wire::{FromAgent, Hello, LockResponse, RunIdentity, ToAgent};
 use runner::{RunnerState, process_messages};
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -60,10 +52,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Sender, SyncSender, channel, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant};
-use work::{RunRecords, failure_response, handle_request};
-
-#[doc(hidden)]
-pub use crate::compat::agent::*;
 
 /// How long a module may overrun its timeout before the agent gives up on it and exits.
 const OVERRUN_GRACE: Duration = Duration::from_secs(10);
@@ -78,11 +66,6 @@ pub fn main(claim: Option<&str>) -> ExitCode {
         streams::Input::new(io::stdin()),
         streams::Output,
     ))
-}
-
-/// The same as [`main`]. The real core agent does not support the released messages.
-pub fn core_main(claim: Option<&str>) -> ExitCode {
-    main(claim)
 }
 
 /// Runs the core agent, which is [`main`] with only the most common modules. If another module is
@@ -106,7 +89,7 @@ fn run_core_agent(claim: Option<&str>) -> ExitCode {
 
 /// Runs the full agent in a process that was the core agent, resuming from the state that it left
 /// in the file descriptor `descriptor`.
-pub fn resume_as_full_agent(descriptor: &str) -> ExitCode {
+pub(crate) fn resume_as_full_agent(descriptor: &str) -> ExitCode {
     systemd_scope::mark_as_agent();
     let handover = Handover::read(descriptor);
     shutdown::install_signal_handlers();
@@ -125,7 +108,7 @@ pub fn resume_as_full_agent(descriptor: &str) -> ExitCode {
 /// Runs the async job passed on stdin, in the detached process started for it.
 pub fn async_job_main() -> ExitCode {
     systemd_scope::mark_as_agent();
-    exit_code(run_async_job(io::stdin()))
+    exit_code(work::jobs::run(io::stdin()))
 }
 
 /// Converts the agent's result to an exit code, printing an error to stderr.
@@ -140,16 +123,15 @@ fn exit_code(result: io::Result<()>) -> ExitCode {
 }
 
 /// Serves one connection until the controller sends `Stop` or disconnects, then kills any running
-/// program, unless `engine` has asked for it to finish. The controller may be `engine`, or a program that sends [`protocol::messages::ToAgent`].
+/// program, unless the controller has asked for it to finish.
 ///
 /// # Errors
 /// The connection breaks, a message is malformed, or a module keeps running after its timeout.
-pub fn serve(
+fn serve(
     claim: Option<RunIdentity>,
     input: impl Read + Send + 'static,
     output: impl Write,
 ) -> io::Result<()> {
-    let (input, output) = crate::compat::frames::translate(input, output);
     serve_modules(FULL, StartMode::Full(claim), input, output, panics::ABORTS_PROCESS)
 }
 
@@ -305,7 +287,7 @@ fn try_lock_host(claim: &RunIdentity) -> LockResponse {
     rollback::access::report_rollbacks(true);
     leftovers::remove_stale();
     LockResponse {
-        owed: pending_handlers::load(true),
+        pending_handlers: pending_handlers::load(true),
         notices: store::take_notices(),
         ..lock_answer
     }
@@ -370,7 +352,6 @@ fn route_messages(
         // Both receivers live as long as the runner, which only ends after `Stop` or with the
         // process.
         let _ = match message {
-            ToAgent::Begin => continue,
             ToAgent::FullAgent { hash, data, last } => download.add_chunk(hash, &data, last),
             ToAgent::NoFullAgent(why) => download.fail(why),
             ToAgent::Approval(is_approved) => blobs.send(Delivery::Approval(is_approved)).ok(),
@@ -388,11 +369,6 @@ fn route_messages(
             ToAgent::SmallBlobs(all) => blobs.send(Delivery::SmallBlobs(all)).ok(),
             ToAgent::ClaimedArchives(keys) => blobs.send(Delivery::ClaimedArchives(keys)).ok(),
             ToAgent::Archive(contents) => blobs.send(Delivery::Archive(contents)).ok(),
-            // Respond immediately: the requesting host is waiting in the middle of a task, and this
-            // host may be too.
-            ToAgent::FindPackageFiles(names) => {
-                events.send(Event::send(FromAgent::PackageFiles(installed_files(&names)))).ok()
-            }
             // An interrupted run asks for a rollback while a task may still occupy the runner.
             ToAgent::RollBackAccess(id) => {
                 let events = events.clone();
@@ -428,58 +404,6 @@ fn route_messages(
             job => jobs.send(job).ok(),
         };
     }
-}
-
-/// Runs the async job read from `input` and writes its results file. On timeout, it records the
-/// timeout instead and exits the process.
-///
-/// # Errors
-/// The job cannot be read, or its result cannot be written.
-pub fn run_async_job(mut input: impl Read) -> io::Result<()> {
-    let mut job = Job::receive(&mut input)?;
-    let mut host = Host::new(Box::new(BundledContents(std::mem::take(&mut job.contents))));
-    host.receive_job_permit(input)?;
-    let (children, watchdog_job, timeout) =
-        (host.children(), job.clone(), Duration::from_secs(job.seconds));
-    let (timed_out, ended) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-    let (watchdog_timed_out, watchdog_ended) = (Arc::clone(&timed_out), Arc::clone(&ended));
-    thread::spawn(move || {
-        thread::sleep(timeout);
-        watchdog_timed_out.store(true, Ordering::SeqCst);
-        if watchdog_ended.load(Ordering::SeqCst) {
-            return;
-        }
-        children.shut_down();
-        // There is nobody to report a write error to.
-        let _ = watchdog_job.mark_timed_out();
-        std::process::exit(1);
-    });
-    let _job_lock = job.lock_results_file()?;
-    if panics::ABORTS_PROCESS {
-        let (job, module) = (job.clone(), job.request.module.clone());
-        panics::install_hook_for_all_threads(move |panic_message| {
-            // There is nobody to report a write error to.
-            let _ = job.finish(failure_response(
-                0,
-                panics::failure(&module, &panic_message),
-                Vec::new(),
-            ));
-            std::process::exit(1);
-        });
-    }
-    let completion = handle_request(
-        registry::find,
-        &mut host,
-        job.request.clone().into(),
-        None,
-        &mut RunRecords::default(),
-    );
-    ended.store(true, Ordering::SeqCst);
-    if timed_out.load(Ordering::SeqCst) {
-        // The other thread records the timeout and exits the process.
-        thread::sleep(OVERRUN_GRACE);
-    }
-    job.finish(completion.response)
 }
 
 /// Restricts the C library's name service to plain files and DNS, because a static executable

@@ -8,9 +8,6 @@ use protocol::value::{Map, Value};
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
-#[doc(hidden)]
-pub use crate::compat::registry::*;
-
 /// Declares `MODULES` and `TRAITS` from the paths of the modules' files.
 macro_rules! register {
     ($($($path:ident)::+,)*) => {

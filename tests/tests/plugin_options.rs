@@ -1,4 +1,4 @@
-//! Runs `tests/plugins`, which checks the native plugins against their originals' option lists.
+//! Runs `tests/comparisons/plugins`, which checks the native plugins against their originals' option lists.
 
 use std::process::Command;
 use tests::program::{binary_path, repository_root};
@@ -11,7 +11,7 @@ fn every_option_is_honoured_or_refused() {
     let ansible = ensure_venv("ansible-core-2.19.3", &["ansible-core==2.19.3"]).unwrap();
     let output = Command::new("python3")
         .arg("-B")
-        .arg(repository_root().join("tests/plugins/run.py"))
+        .arg(repository_root().join("tests/comparisons/plugins/run.py"))
         .arg("--engine")
         .arg(binary_path("engine"))
         .arg("--ansible")

@@ -15,9 +15,6 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-#[doc(hidden)]
-pub use crate::compat::archive::*;
-
 /// The maximum size of an archive, in bytes.
 pub const MAX_ARCHIVE_BYTES: u64 = 1 << 30;
 /// The maximum unpacked size of an archive, in bytes.
@@ -30,7 +27,7 @@ const MAX_METADATA_BYTES: u64 = 32 << 20;
 const MAX_PATH_BYTES: usize = 4096;
 /// The installation record that is written into a role's directory. It is not part of the role's
 /// content.
-pub const ROLE_INSTALL_INFO_PATH: &str = "meta/.galaxy_install_info";
+pub(crate) const ROLE_INSTALL_INFO_PATH: &str = "meta/.galaxy_install_info";
 
 /// A file or symlink in a tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -123,7 +120,7 @@ impl Tree {
 
     /// Makes `directory` the root of the tree and drops everything outside it. Repository archives
     /// usually wrap their content in one directory.
-    pub fn set_root(&mut self, directory: &str) {
+    pub(crate) fn set_root(&mut self, directory: &str) {
         let root = if directory.is_empty() { String::new() } else { format!("{directory}/") };
         let relative_path = |path: &String| path.strip_prefix(&root).map(str::to_owned);
         self.entries = std::mem::take(&mut self.entries)
@@ -139,7 +136,7 @@ impl Tree {
     }
 
     /// Returns the content of a metadata file.
-    pub fn metadata_file(&self, path: &str) -> Option<&[u8]> {
+    pub(crate) fn metadata_file(&self, path: &str) -> Option<&[u8]> {
         self.metadata_files.get(path).map(Vec::as_slice)
     }
 

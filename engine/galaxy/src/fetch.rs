@@ -11,9 +11,6 @@ use language::files::output;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-#[doc(hidden)]
-pub use crate::compat::fetch::*;
-
 /// Downloads an archive, or reads it from a `file://` URL. The credentials of `server` are sent
 /// only if the URL is on that server.
 ///
@@ -28,7 +25,7 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
     // Large archives take longer than API responses.
     let request = Request {
         timeout: request.timeout * 10,
-        patience: request.timeout,
+        idle_timeout: request.timeout,
         limit: MAX_ARCHIVE_BYTES,
         decompress: false,
         use_netrc: true,
@@ -82,7 +79,7 @@ pub fn read_archive(path: &Path) -> Result<LargeContent> {
 ///
 /// # Errors
 /// Fails if a file cannot be read.
-pub fn pack_directory(directory: &Path) -> Result<LargeContent> {
+pub(crate) fn pack_directory(directory: &Path) -> Result<LargeContent> {
     let files = files_below(directory, &|_| false)
         .map_err(|error| language::files::file_read_error(directory, &error))?;
     archive::pack(&files, &[]).map(LargeContent::from)
@@ -92,7 +89,7 @@ pub fn pack_directory(directory: &Path) -> Result<LargeContent> {
 ///
 /// # Errors
 /// Fails if no collection is found.
-pub fn pack_collections(directory: &Path, subdirs_only: bool) -> Result<Vec<LargeContent>> {
+pub(crate) fn pack_collections(directory: &Path, subdirs_only: bool) -> Result<Vec<LargeContent>> {
     let pack_collection = |directory: &Path| -> Result<Option<LargeContent>> {
         if directory.join("MANIFEST.json").is_file() {
             return pack_directory(directory).map(Some);
@@ -209,7 +206,7 @@ pub fn git(url: &str, version: Option<&str>, directory: Option<&str>) -> Result<
 ///
 /// # Errors
 /// The same as for [`git`].
-pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
+pub(crate) fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     let version = version.unwrap_or("default");
     if url.starts_with('-') || version.starts_with('-') {
         return Err(Box::new(Diagnostic::input(format!(
@@ -281,7 +278,7 @@ fn run(program: &str, args: &[&str], directory: &Path) -> Result<Result<Vec<u8>,
 ///
 /// # Errors
 /// Fails if it contains no collection.
-pub fn build_collections(sources: &LargeContent) -> Result<Vec<LargeContent>> {
+pub(crate) fn build_collections(sources: &LargeContent) -> Result<Vec<LargeContent>> {
     let unpack_error = |why: String| {
         Box::new(Diagnostic::input(format!("the repository cannot be unpacked: {why}")))
     };

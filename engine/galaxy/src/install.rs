@@ -11,9 +11,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::install::*;
-
 /// The search paths for roles and collections. New packages go into the first writable directory.
 #[derive(Debug, Clone)]
 pub struct InstallPaths {
@@ -111,7 +108,6 @@ impl InstallPaths {
 
     /// Returns the directories in which roles or collections count as installed. For collections,
     /// the last one belongs to the Python package `ansible`, if that is installed.
-    #[doc(hidden)]
     pub fn search_dirs(&self, kind: Kind) -> Vec<PathBuf> {
         if kind == Kind::Role {
             return self.roles.clone();
@@ -254,7 +250,7 @@ impl Installed {
 /// # Errors
 /// Fails if the directory cannot be written or, without `force`, contains something that the user
 /// created or edited.
-pub fn install_package(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
+pub(crate) fn install_package(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     let (kind, locked) = (package.kind, &package.locked);
     let existing = find_installed(kind, target, &locked.name);
     if !force && existing.as_ref().is_some_and(|existing| existing.matches_lock(locked)) {

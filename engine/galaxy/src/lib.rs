@@ -3,8 +3,6 @@
 //! `requirements` parses what is wanted, `resolve` turns that into packages whose versions `solve`
 //! picks, `package` and `fetch` download them, and `install` unpacks them into their directories.
 //! `lock` records the result so that it can be reproduced.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
@@ -12,7 +10,6 @@
 pub mod api;
 pub mod archive;
 pub mod cache;
-mod compat;
 pub mod fetch;
 pub mod install;
 pub mod lock;
@@ -37,9 +34,6 @@ use servers::Server;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-
-#[doc(hidden)]
-pub use crate::compat::*;
 
 /// The maximum number of concurrent downloads.
 const MAX_CONCURRENT_DOWNLOADS: usize = 16;

@@ -10,9 +10,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::lock::*;
-
 /// The version of the format.
 const VERSION: u32 = 1;
 /// The comment at the top of the file.
@@ -104,7 +101,7 @@ pub struct Locked {
 }
 
 /// Returns a requirement's type and source as they appear in a lock file.
-pub fn type_and_source(requirement: &Requirement) -> (&'static str, String) {
+pub(crate) fn type_and_source(requirement: &Requirement) -> (&'static str, String) {
     let path = |path: &PathBuf| path.display().to_string();
     match &requirement.origin {
         Origin::Galaxy(server, _) => ("galaxy", server.clone().unwrap_or_default()),

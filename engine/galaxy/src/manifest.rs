@@ -14,9 +14,6 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::manifest::*;
-
 /// A collection's metadata.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Collection {
@@ -118,7 +115,7 @@ struct FileEntry {
 ///
 /// # Errors
 /// Fails if the archive has no manifest or its files do not match the manifest.
-pub fn verify_checksums(tree: &mut Tree) -> Result<Collection, String> {
+pub(crate) fn verify_checksums(tree: &mut Tree) -> Result<Collection, String> {
     let read =
         |path: &str| tree.metadata_file(path).ok_or_else(|| format!("there is no `{path}` in it"));
     let parse_error =

@@ -12,9 +12,6 @@ use host::files::content::large_content::LargeContent;
 use language::diagnostic::{Diagnostic, Result};
 use std::sync::Arc;
 
-#[doc(hidden)]
-pub use crate::compat::package::*;
-
 /// An archive that has been fully read and indexed.
 #[derive(Debug)]
 pub struct Content {
@@ -57,7 +54,7 @@ impl Package {
     }
 
     /// Creates a package from its entry in a lock file, without content.
-    pub fn from_lock_entry(kind: Kind, locked: &Locked) -> Package {
+    pub(crate) fn from_lock_entry(kind: Kind, locked: &Locked) -> Package {
         Package::new(kind, locked.clone(), None)
     }
 
@@ -65,7 +62,7 @@ impl Package {
     ///
     /// # Errors
     /// Fails if the archive contains no role.
-    pub fn from_role_archive(locked: Locked, bytes: LargeContent) -> Result<Package> {
+    pub(crate) fn from_role_archive(locked: Locked, bytes: LargeContent) -> Result<Package> {
         let name = locked.name.clone();
         let install_error = |why: String| {
             Box::new(
@@ -153,7 +150,7 @@ impl Package {
 
     /// Stores the package's archive in the cache, under its content digest and its archive digest.
     /// Does nothing if the package has no content or no content digest.
-    pub fn store_in_cache(&self, cache: &Cache) {
+    pub(crate) fn store_in_cache(&self, cache: &Cache) {
         let (Some(content), Some(digest)) = (&self.content, &self.locked.content) else { return };
         let archive_key = cache::key_of(&content.bytes);
         cache.store(
@@ -168,7 +165,7 @@ impl Package {
 ///
 /// # Errors
 /// Fails if the source cannot be fetched or read.
-pub fn fetch_from_source(
+pub(crate) fn fetch_from_source(
     requirement: &Requirement,
     pinned_commit: Option<&str>,
     api: &Api,
@@ -225,7 +222,11 @@ pub fn fetch_from_source(
 
 /// Rebuilds the requirement for fetching a locked entry. Prefers the origin of a matching
 /// requirement in `required`, whose URL may contain a password.
-pub fn locked_requirement(kind: Kind, locked: &Locked, required: &[Requirement]) -> Requirement {
+pub(crate) fn locked_requirement(
+    kind: Kind,
+    locked: &Locked,
+    required: &[Requirement],
+) -> Requirement {
     let has_same_source = |requirement: &&Requirement| {
         let (source_type, source) = lock::type_and_source(requirement);
         requirement.kind == kind

@@ -8,8 +8,8 @@ use super::cache::{self, Cache};
 use host::files::content::large_content::LargeContent;
 pub use import_scan::imports_ansible;
 use language::collections::installed::PYTHON_PACKAGES_DIR;
+use language::core_version;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::unstable::core_version;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::io::{self, Cursor};
@@ -68,7 +68,6 @@ const DEPENDENCY_WHEELS: [[&str; 4]; 4] = [
 
 /// One locked Python package.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Wheel {
     /// The package's normalised name.
     pub name: String,

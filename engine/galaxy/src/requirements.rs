@@ -5,12 +5,9 @@ use language::diagnostic::{Diagnostic, Result};
 use language::files::file_read_error;
 use language::source::{Source, SourceLocation};
 use language::yaml::{self, Data, Node};
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
-
-#[doc(hidden)]
-pub use crate::compat::requirements::*;
 
 /// The default requirements files, in search order.
 const DEFAULT_FILES: [&str; 6] = [
@@ -224,7 +221,11 @@ fn parse(
 ///
 /// # Errors
 /// Fails on an invalid entry.
-pub fn parse_role_dependencies(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>> {
+pub(crate) fn parse_role_dependencies(
+    role: &str,
+    file: &str,
+    bytes: &[u8],
+) -> Result<Vec<Requirement>> {
     let path = PathBuf::from(format!("{role}/{file}"));
     let documents = yaml::parse(&Source::decode(&path, bytes.to_vec())?)?;
     let Some(node) = documents.nodes.into_iter().next() else { return Ok(Vec::new()) };

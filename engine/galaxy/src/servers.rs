@@ -1,23 +1,18 @@
 //! Galaxy server configuration, from `ansible.cfg`, the environment and options, and HTTP requests
 //! to those servers.
 
-use host::clients::http::{
-    self, HttpError, Request, Response, may_forward_credentials, without_credentials,
-};
+use host::clients::http::{self, Request, Response, may_forward_credentials, without_credentials};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use serde_json::Value as Json;
 use std::fmt;
 use std::path::Path;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-#[doc(hidden)]
-pub use crate::compat::servers::*;
-
 /// The default server.
-pub const DEFAULT_SERVER_URL: &str = "https://galaxy.ansible.com";
+pub(crate) const DEFAULT_SERVER_URL: &str = "https://galaxy.ansible.com";
 /// The maximum size of an API response, in bytes.
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
 /// The maximum number of attempts if the connection fails.
@@ -246,7 +241,7 @@ impl Server {
     ///
     /// # Errors
     /// Fails if the request fails or the response is not JSON.
-    pub fn fetch_json(&self, url: &str) -> Result<Option<Json>> {
+    pub(crate) fn fetch_json(&self, url: &str) -> Result<Option<Json>> {
         match self.fetch_json_response(url)? {
             JsonResponse::Json(json) => Ok(Some(json)),
             JsonResponse::NotFound => Ok(None),
@@ -399,9 +394,7 @@ impl Server {
                     Some(pause) => std::thread::sleep(pause),
                     None => return Ok(response),
                 },
-                Err(HttpError::Request(why) | HttpError::Broken { why, .. }) if is_last => {
-                    return Err(why);
-                }
+                Err(error) if is_last => return Err(error.reason().to_owned()),
                 Err(_) => std::thread::sleep(Duration::from_millis(200) * 2_u32.pow(attempt)),
             }
         }
@@ -469,7 +462,7 @@ pub fn percent_encode(value: &str) -> String {
 ///
 /// # Errors
 /// Fails if the signature does not exist or the server cannot be reached.
-pub fn read_signature(location: &str, server: &Server) -> Result<Vec<u8>> {
+pub(crate) fn read_signature(location: &str, server: &Server) -> Result<Vec<u8>> {
     if let Some(path) =
         location.strip_prefix("file://").or((!location.contains("://")).then_some(location))
     {

@@ -10,15 +10,12 @@ use semver::Version;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
-#[doc(hidden)]
-pub use crate::compat::solve::*;
-
 /// The maximum number of versions to try before giving up.
 const MAX_STEPS: usize = 20_000;
 
 /// A version constraint on a collection.
 #[derive(Debug, Clone)]
-pub struct Constraint {
+pub(crate) struct Constraint {
     /// The collection's name.
     pub name: String,
     /// The allowed versions.
@@ -89,7 +86,7 @@ impl<'a> Solver<'a> {
     ///
     /// # Errors
     /// Fails if constraints conflict, naming their origins, or if no server has a collection.
-    pub fn solve(
+    pub(crate) fn solve(
         &self,
         constraints: Vec<Constraint>,
         fixed: BTreeMap<String, Choice>,

@@ -3,9 +3,6 @@
 use semver::{BuildMetadata, Prerelease, Version};
 use std::fmt;
 
-#[doc(hidden)]
-pub use crate::compat::version::*;
-
 /// A version range in Ansible's syntax: comma-separated comparisons that must all hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Range {
@@ -124,9 +121,9 @@ pub fn parse(text: &str) -> Option<Version> {
 
 /// Returns the reason if a collection's `requires_ansible` excludes the ansible-core version that
 /// `engine` emulates. Returns `None` if it does not, or if it is not a valid range.
-pub fn ansible_core_mismatch(requires_ansible: Option<&str>) -> Option<String> {
+pub(crate) fn ansible_core_mismatch(requires_ansible: Option<&str>) -> Option<String> {
     let required = requires_ansible?;
-    let supported = parse(&language::unstable::core_version::current().to_string())?;
+    let supported = parse(&language::core_version::current().to_string())?;
     let range = Range::parse(required).ok()?;
     (!range.allows(&supported, true)).then(|| {
         format!(
@@ -137,7 +134,7 @@ pub fn ansible_core_mismatch(requires_ansible: Option<&str>) -> Option<String> {
 
 /// Returns a sort key for role tags, which need not be valid versions. Numbers sort by value and
 /// words sort below numbers, so that a release comes after its pre-releases.
-pub fn tag_sort_key(tag: &str) -> Vec<(bool, u64, String)> {
+pub(crate) fn tag_sort_key(tag: &str) -> Vec<(bool, u64, String)> {
     let tag = tag.strip_prefix(['v', 'V']).unwrap_or(tag);
     let mut parts: Vec<(bool, u64, String)> = Vec::new();
     for c in tag.chars() {

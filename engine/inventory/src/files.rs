@@ -6,9 +6,8 @@ use super::{Inventory, PlaybookVars, UnreadableVars, Var, Vars};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
-use language::unstable::offline;
 use language::vault::{SopsVars, Vault};
-use language::yaml;
+use language::{offline, yaml};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -144,7 +143,6 @@ impl VarsDirs {
 impl Inventory {
     /// Returns true for a file such as `group_vars/web.license` or `host_vars/README.md`. It is read
     /// in case a task adds a group or host of that name, but is probably not a variables file.
-    #[doc(hidden)]
     pub fn is_stray_variables_file(&self, path: &Path) -> bool {
         let Some(name) = path.file_name().and_then(|name| name.to_str()) else { return false };
         let is_in = |directory: &str| path.parent().is_some_and(|dir| dir.ends_with(directory));
@@ -189,7 +187,7 @@ pub(super) fn sorted_entry_names(directory: &Path) -> Result<Vec<String>> {
 fn variable_file_names(directory: &Path) -> Result<Vec<String>> {
     let mut names = sorted_entry_names(directory)?;
     names.retain(|name| !name.starts_with('.') && !name.ends_with('~'));
-    language::unstable::pinned::record_listing(directory, names.join("/"));
+    language::files::pinned::record_listing(directory, names.join("/"));
     Ok(names)
 }
 

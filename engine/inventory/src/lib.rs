@@ -1,12 +1,9 @@
 //! Inventories: hosts, groups, their variables, and host patterns.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod builder;
-mod compat;
 mod export;
 mod files;
 mod formats;
@@ -40,9 +37,6 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 pub use unreadable::UnreadableVars;
-
-#[doc(hidden)]
-pub use crate::compat::*;
 
 /// Names for the controller. They can be used as hosts even if the inventory does not list them.
 pub const LOCALHOST_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
@@ -285,7 +279,6 @@ impl GroupHierarchy {
 
 impl Inventory {
     /// Returns the virtual machines that the sources declare, one cluster for each file.
-    #[doc(hidden)]
     pub fn clusters(&self) -> &[Arc<Cluster>] {
         &self.clusters
     }
@@ -366,7 +359,6 @@ impl Inventory {
     }
 
     /// Returns the names of the variables of the selected groups, including groups that only have files.
-    #[doc(hidden)]
     pub fn group_variable_names(&self, is_selected: impl Fn(&String) -> bool) -> Vec<String> {
         let groups = self.groups.iter().filter(|(name, _)| is_selected(name));
         let mut names: Vec<String> = groups
@@ -577,7 +569,6 @@ impl PlaybookVars {
 impl Inventory {
     /// Returns the variables in the `group_vars/` files that belong to no group, by the files' name.
     /// Files that cannot be read are left out.
-    #[doc(hidden)]
     pub fn unused_group_vars(&self, playbook_vars: &PlaybookVars) -> Vec<(String, Vars)> {
         let is_unused = |name: &&String| !self.groups.contains_key(*name);
         let mut unused = Vec::new();

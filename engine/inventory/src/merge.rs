@@ -100,8 +100,9 @@ fn value_to_node(value: &Value, location: &SourceLocation) -> Option<Node> {
         Value::Null => Data::Null,
         Value::Bool(b) => Data::Bool(*b),
         Value::Int(i) => Data::Int(*i),
+        Value::BigInt(_) | Value::Temporal(_) => Data::Exact(value.to_string().into()),
         Value::Float(f) => Data::Float(*f),
-        Value::Str(s) => Data::Unsafe(Node::new(location.clone(), Data::Str(s.clone()))),
+        Value::Str(s) => Data::Unsafe(Node::new(location.clone(), Data::Str(s.to_arc()))),
         Value::List(items) => {
             Data::List(items.iter().map(|v| value_to_node(v, location)).collect::<Option<_>>()?)
         }
@@ -122,7 +123,7 @@ fn value_to_node(value: &Value, location: &SourceLocation) -> Option<Node> {
 fn key_to_node(value: &Value, location: &SourceLocation) -> Option<Node> {
     match value {
         Value::Str(text) if !text.contains('{') => {
-            Some(Node::new(location.clone(), Data::Str(text.clone())))
+            Some(Node::new(location.clone(), Data::Str(text.to_arc())))
         }
         other => value_to_node(other, location),
     }

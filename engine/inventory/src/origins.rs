@@ -19,7 +19,6 @@ pub enum LayerKind {
 
 /// The origin of one of the layers that [`Inventory::variable_layers`] returns.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Layer {
     /// The kind of file.
     pub kind: LayerKind,
@@ -29,7 +28,6 @@ pub struct Layer {
 
 /// One definition of an inventory variable.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Definition {
     /// The value.
     pub var: Var,

@@ -36,9 +36,9 @@ fn display_variable(var: &Var) -> Value {
 /// `__ansible_unsafe` wrappers, and with values from encrypted files marked as secret.
 fn display_node(node: &Node) -> Value {
     match node.data() {
-        Data::Vault(text) => Value::map([("__ansible_vault", Value::Str(text.clone()))]),
+        Data::Vault(text) => Value::map([("__ansible_vault", Value::Str(text.clone().into()))]),
         Data::Unsafe(inner) => match inner.data() {
-            Data::Str(text) => Value::map([("__ansible_unsafe", Value::Str(text.clone()))]),
+            Data::Str(text) => Value::map([("__ansible_unsafe", Value::Str(text.clone().into()))]),
             _ => display_node(inner),
         },
         Data::List(items) => Value::list(items.iter().map(display_node)),
@@ -57,7 +57,7 @@ impl Inventory {
     /// Returns this inventory with a playbook's `group_vars/` and `host_vars/` attached, so that
     /// its output includes them.
     #[must_use]
-    pub fn with_playbook_vars(self, playbook_vars: PlaybookVars) -> Inventory {
+    pub(crate) fn with_playbook_vars(self, playbook_vars: PlaybookVars) -> Inventory {
         Inventory { playbook_vars: Arc::new(playbook_vars), ..self }
     }
 

@@ -53,7 +53,6 @@ impl PlaybookVars {
     }
 
     /// Like [`PlaybookVars::read_deferring_var_errors`], but also defers the errors of the group `all`.
-    #[doc(hidden)]
     pub fn read_deferring_all_errors(
         playbook_dir: &Path,
         vault: &Arc<Vault>,

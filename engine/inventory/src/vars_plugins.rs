@@ -3,7 +3,7 @@
 use super::origins::Owner;
 use super::{Inventory, LOCALHOST_NAMES, PlaybookVars, UnreadableVars, Var, Vars, merge};
 use language::diagnostic::Result;
-use language::unstable::vars_plugins::{self, VarsQuery, VarsSource};
+use language::vars_plugins::{self, VarsQuery, VarsSource};
 use protocol::value::Value;
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -32,7 +32,6 @@ struct Call {
 
 impl Inventory {
     /// Returns true if Python vars plugins are in use.
-    #[doc(hidden)]
     pub fn has_vars_plugins(&self) -> bool {
         !self.plugin_results.sources.is_empty()
     }
@@ -67,7 +66,6 @@ impl Inventory {
     }
 
     /// Runs the plugins, and adds their results for a playbook's directory to the variables of its files.
-    #[doc(hidden)]
     pub fn add_plugin_vars(
         &mut self,
         directory: &Path,

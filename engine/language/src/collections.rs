@@ -1,7 +1,7 @@
 //! Ansible collections on the controller: discovery, `meta/runtime.yml` routing, and the installed
 //! ansible-core.
 
-pub(crate) mod bundled;
+pub mod bundled;
 pub mod installed;
 pub(crate) mod plugin_names;
 pub mod redirects;

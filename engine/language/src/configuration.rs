@@ -86,3 +86,15 @@ pub(crate) fn split_list(text: &str) -> Vec<String> {
     let items = text.split(',').map(|item| item.trim().trim_matches(['"', '\'']));
     items.filter(|item| !item.is_empty()).map(str::to_owned).collect()
 }
+
+/// Returns a setting from its environment variable, or else from its section and key.
+pub fn setting(variable: &str, section: &str, key: &str) -> Option<String> {
+    first_configured_value(&[OptionOrigin::Env(variable)])
+        .or_else(|| OptionOrigin::Ini(section, key).configured_value())
+}
+
+/// Like `setting`, for a comma-separated list.
+pub fn setting_list(variable: &str, section: &str, key: &str) -> Vec<String> {
+    let text = setting(variable, section, key).unwrap_or_default();
+    split_list(text.trim_matches(['[', ']']))
+}

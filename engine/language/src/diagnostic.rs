@@ -49,17 +49,28 @@ pub enum Kind {
     System,
 }
 
+/// The reasons for an error that callers tell apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    /// A playbook, role, file or handler does not exist. Ansible does not count that as a parser error.
+    MissingFile,
+    /// The host allows no more SSH sessions on this connection (`MaxSessions`).
+    NoSshChannel,
+}
+
 /// An error or warning.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{summary}")]
 pub struct Diagnostic {
     /// The category of the error.
     pub kind: Kind,
+    /// Set if a caller treats this error differently from others of its kind.
+    pub cause: Option<Cause>,
     /// What is wrong, in one short sentence without a full stop.
     pub summary: String,
     /// Ansible's wording of the error, which playbooks match against in a result's `msg`. `None` if
     /// the summary is sufficient.
-    pub said: Option<String>,
+    pub ansible_message: Option<String>,
     /// The source location.
     pub place: Option<SourceLocation>,
     /// Details shown under the highlighted source text.
@@ -75,8 +86,9 @@ impl Diagnostic {
     pub fn new(kind: Kind, summary: impl Into<String>) -> Diagnostic {
         Diagnostic {
             kind,
+            cause: None,
             summary: summary.into(),
-            said: None,
+            ansible_message: None,
             place: None,
             label: None,
             notes: Vec::new(),
@@ -101,19 +113,26 @@ impl Diagnostic {
     /// Sets Ansible's wording of the error, which a task result shows as `msg`.
     #[must_use]
     pub fn with_ansible_message(mut self, message: impl Into<String>) -> Diagnostic {
-        self.said = Some(message.into());
+        self.ansible_message = Some(message.into());
         self
     }
     /// Prefixes Ansible's wording of the error with `activity`, the step that failed.
     #[must_use]
     pub fn with_ansible_context(mut self, activity: &str) -> Diagnostic {
-        self.said = Some(format!("{activity}: {}", self.ansible_message()));
+        self.ansible_message = Some(format!("{activity}: {}", self.ansible_message()));
         self
     }
     /// Returns Ansible's wording of the error, falling back to the summary.
     pub fn ansible_message(&self) -> &str {
-        self.said.as_ref().unwrap_or(&self.summary)
+        self.ansible_message.as_ref().unwrap_or(&self.summary)
     }
+    /// Sets the cause.
+    #[must_use]
+    pub fn caused_by(mut self, cause: Cause) -> Diagnostic {
+        self.cause = Some(cause);
+        self
+    }
+
     /// Sets the label shown under the highlighted source text.
     #[must_use]
     pub fn label(mut self, label: impl Into<String>) -> Diagnostic {

@@ -75,6 +75,12 @@ fn referenced_names(text: &str) -> impl Iterator<Item = &str> {
     names.filter(|name| !name.is_empty())
 }
 
+/// Returns the environment variables that templates have read, with their values.
+pub fn read_variables() -> Vec<(String, String)> {
+    let names = read_names().into_iter();
+    names.filter_map(|name| std::env::var(&name).ok().map(|value| (name, value))).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -7,7 +7,7 @@ pub(crate) mod encrypted;
 pub mod file_cache;
 pub mod inputs;
 pub mod output;
-pub(crate) mod pinned;
+pub mod pinned;
 pub mod planned;
 pub mod project;
 mod read;
@@ -15,9 +15,6 @@ pub mod trust;
 pub mod write;
 
 pub use read::{file_read_error, format_path_list, similar_file_name};
-
-#[doc(hidden)]
-pub use crate::compat::files::*;
 
 /// Returns this program's cache directory on the controller: `engine` in `$XDG_CACHE_HOME`, or else
 /// in `~/.cache`.

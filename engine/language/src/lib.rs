@@ -6,30 +6,28 @@
 
 pub mod collections;
 pub mod commands;
-mod compat;
 pub mod configuration;
 pub mod confinement;
-mod core_version;
+pub mod core_version;
 pub mod diagnostic;
 pub mod environment;
 pub mod files;
 pub mod locks;
-mod offline;
+pub mod offline;
 pub mod plugins;
 pub mod printable;
 pub mod python;
-mod python_literal;
+pub mod python_literal;
 mod salted_hashes;
 pub mod source;
 pub mod template;
-#[doc(hidden)]
-pub mod unstable;
-mod url_passwords;
+pub mod url_passwords;
 mod vars_plugin_search;
-mod vars_plugins;
+pub mod vars_plugins;
 pub mod vault;
 pub mod yaml;
 
 /// The ansible-core version whose language this crate implements, unless a project selects another
 /// with the setting `ansible_core_version`.
 pub const ANSIBLE_CORE_VERSION: &str = "2.21.5";
+pub use salted_hashes::without_random_salts;

@@ -15,9 +15,8 @@ use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
-
-#[doc(hidden)]
-pub use crate::compat::plugins::*;
+pub use unknowns::blocking_unknown;
+pub use versioned::python_stand_ins;
 
 /// The type of a plugin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -11,9 +11,6 @@ use protocol::value::Value;
 use std::borrow::Cow;
 use std::fmt::Write;
 
-#[doc(hidden)]
-pub use crate::compat::printable::*;
-
 /// Represents a line break in single-line output.
 const NEWLINE_MARKER: char = '↵';
 /// The prefix of every other escape.
@@ -127,7 +124,7 @@ fn needs_no_escaping(text: &str, allow_newlines: bool) -> bool {
 
 /// Appends a character, escaped as `\u{…}` if it is a control or invisible character. `before` is
 /// the preceding character.
-pub fn push_escaped(out: &mut String, before: Option<char>, c: char) {
+pub(crate) fn push_escaped(out: &mut String, before: Option<char>, c: char) {
     if is_hidden(before, c) { write_unicode_escape(out, c) } else { out.push(c) }
 }
 

@@ -7,9 +7,6 @@ pub(crate) mod order;
 use std::ffi::{OsStr, OsString};
 use std::process::Command;
 
-#[doc(hidden)]
-pub use crate::compat::python::*;
-
 /// Removes the working directory, which Python prepends to `sys.path` for `-c` and `-m`. Only
 /// Python 3.11 and later have an option to disable that.
 const REMOVE_CWD_FROM_PATH: &str = "import sys; sys.path[:] = filter(None, sys.path); ";
@@ -20,7 +17,7 @@ const RUN_MODULE: &str =
 
 /// Builds the command `python OPTIONS -c CODE`, with the working directory removed from the module
 /// search path.
-pub fn code_command(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command {
+pub(crate) fn code_command(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command {
     let mut command = Command::new(python);
     command.args(options).args(["-c", &format!("{REMOVE_CWD_FROM_PATH}{code}")]);
     // An empty `PYTHONPATH` entry also means the working directory.

@@ -4,9 +4,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-#[doc(hidden)]
-pub use crate::compat::source::*;
-
 /// Source text and its display name. Cloning is cheap.
 #[derive(Clone)]
 pub struct Source(Arc<SourceData>);

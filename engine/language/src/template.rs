@@ -27,7 +27,8 @@ use crate::plugins::PluginRequest;
 use crate::source::{Source, SourceLocation};
 use crate::vault::Vault;
 use crate::yaml::Node;
-pub use crate::yaml::{to_folded_yaml, to_indented_yaml, to_yaml};
+pub use crate::yaml::{to_folded_yaml, to_yaml};
+pub use before_2_19::fact_value;
 use environment::Environments;
 pub use plugins::missing_plugin_error;
 use protocol::model::text::Text;
@@ -37,7 +38,7 @@ pub use rendering::condition::{Condition, reads_variables, sole_expression};
 use rendering::{condition, evaluate, files, partial, plugins as user_plugins, variables};
 use scope::cache::{FileKey, NodeKey, RenderCache};
 pub use scope::omit::OMIT;
-pub use scope::settings::{TemplateSettings, ansible_managed, configure};
+pub use scope::settings::{TemplateSettings, ansible_managed, configure, user_name};
 pub use scope::speculation::speculatively;
 pub use scope::{Binding, Scope, Scopes};
 use std::path::PathBuf;
@@ -45,10 +46,9 @@ use std::sync::Arc;
 pub use syntax::free_variables::TemplateReferences;
 pub use syntax::non_boolean::{NonBooleanCondition, NonBooleanType};
 use values::frame::{Engine, Frame, RootFrame};
+pub use values::identify::files::doubt_files_below;
+pub use values::unreadable::{UnreadableSource, unreadable_sources_in};
 use values::{convert, errors, identify, node_values, unreadable};
-
-#[doc(hidden)]
-pub use crate::compat::template::*;
 
 /// The template renderer. One instance serves the whole run and caches parsed templates.
 #[derive(Default)]
@@ -112,7 +112,6 @@ impl Templates {
 
     /// Like `identify_paths`, for the files that a partly unknown name may refer to. `kind` is `files`
     /// or `templates`, and `pattern` has `*` for the unknown parts.
-    #[doc(hidden)]
     pub fn identify_matches(&self, kind: &str, pattern: &str, scope: &Arc<dyn Scope>) -> Identity {
         identify::identify_matches(kind, pattern, &self.new_frame(scope))
     }
@@ -153,7 +152,6 @@ impl Templates {
     ///
     /// # Errors
     /// The same as [`Templates::render_value`].
-    #[doc(hidden)]
     pub fn render_loop_items(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
         if !before_2_19::loops_keep_omit() {
             return self.render_value(node, scope);
@@ -260,33 +258,14 @@ impl Templates {
         )
     }
 
-    /// Renders an argument partially, for a plan. [`protocol::value::UNKNOWN_PLACEHOLDER`] replaces
-    /// unknown values and the parts that depend on them, and [`crate::vault::REDACTED`] replaces
-    /// secrets. Returns `None` if the rest cannot be rendered either.
-    pub fn render_partial(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {
-        self.render_with_gaps(node, scope).as_ref().map(Text::to_string)
-    }
-
-    /// Like `render_partial`, but keeps the gaps apart from text that only looks like them.
-    #[doc(hidden)]
+    /// Renders an argument for a plan, with gaps for secrets, for unknown values and for the parts that depend
+    /// on them. Returns `None` if the rest cannot be rendered either.
     pub fn render_with_gaps(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<Text> {
         let try_render = || partial::render_string_partially(node, &self.new_frame(scope));
         try_render().or_else(|| unreadable::with_all_defined(try_render).flatten())
     }
 
-    /// Renders a template file partially, as `render_partial` does, with placeholders for unknown
-    /// values and secrets.
-    pub fn render_file_partial(
-        &self,
-        file: &Source,
-        options: &[(&'static str, String)],
-        scope: &Arc<dyn Scope>,
-    ) -> Option<String> {
-        self.render_file_with_gaps(file, options, scope).as_ref().map(Text::to_string)
-    }
-
-    /// Like `render_file_partial`, but keeps the gaps apart from text that only looks like them.
-    #[doc(hidden)]
+    /// Like `render_with_gaps`, for a template file.
     pub fn render_file_with_gaps(
         &self,
         file: &Source,
@@ -340,12 +319,6 @@ impl Templates {
             .render_in_frame(scope, |frame| lookups::run_loop_lookup(name, terms, module, frame));
         self.report_secrets(found, scope)
     }
-}
-
-/// Returns digests of the variable sources in a scope that `engine diff` cannot read, such as
-/// encrypted files.
-pub fn unreadable_sources(scope: &Arc<dyn Scope>) -> Vec<Identity> {
-    unreadable::unreadable_sources_in(scope).into_iter().map(|source| source.identity).collect()
 }
 
 /// Returns the files that match a glob pattern with `*`, `?` and `[…]`.

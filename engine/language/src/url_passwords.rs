@@ -126,7 +126,7 @@ pub(crate) fn mask(text: &str) -> Cow<'_, str> {
 
 /// Returns a function that redacts the old side of a change to `after`. A line in which only the
 /// password changes still differs afterwards.
-pub fn previous_redactor(after: &str) -> impl Fn(&str) -> String {
+pub(crate) fn previous_redactor(after: &str) -> impl Fn(&str) -> String {
     let lines: HashSet<&str> = after.lines().collect();
     let redacted_lines: HashSet<String> = after.lines().map(|line| redact(line).into()).collect();
     move |before| {

@@ -24,9 +24,6 @@ use std::fmt;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-#[doc(hidden)]
-pub use crate::compat::vault::*;
-
 /// The vault ID of passwords that were given without one.
 pub const DEFAULT_ID: &str = "default";
 
@@ -34,12 +31,14 @@ pub const DEFAULT_ID: &str = "default";
 const VAULT_PREFIX: &str = "$ANSIBLE_VAULT;";
 
 /// A password and its vault ID.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone)]
 pub struct VaultPassword {
     /// The vault ID.
     pub id: String,
     /// The password.
     pub password: Vec<u8>,
+    /// Where it was read from, for messages.
+    pub source: Option<password::PasswordSource>,
 }
 
 /// Omits the password, so that it cannot be printed by accident.
@@ -89,7 +88,11 @@ pub fn encrypt(plain: &[u8], secret: &VaultPassword) -> Result<String> {
 ///
 /// # Errors
 /// The same as [`encrypt`].
-pub fn encrypt_with(plain: &[u8], secret: &VaultPassword, salt: Option<&[u8]>) -> Result<String> {
+pub(crate) fn encrypt_with(
+    plain: &[u8],
+    secret: &VaultPassword,
+    salt: Option<&[u8]>,
+) -> Result<String> {
     if let Some(salt) = salt {
         return Ok(encrypt_with_salt(plain, secret, salt));
     }
@@ -196,7 +199,7 @@ impl Vault {
     }
 
     /// Returns the ciphertext that was decrypted to this plaintext earlier, if there is one.
-    pub fn ciphertext_of(&self, plain: &str) -> Option<Arc<str>> {
+    pub(crate) fn ciphertext_of(&self, plain: &str) -> Option<Arc<str>> {
         lock(&self.ciphertexts).get(plain).cloned()
     }
 
@@ -225,7 +228,9 @@ impl Vault {
             container if !is_partly_secret && container.has_secret() => {
                 self.record_used_secret(&container.reveal_deep())
             }
-            Value::Str(text) => _ = lock(&self.secret_strings).insert(text.clone()),
+            scalar if let Some(text) = scalar.scalar_text() => {
+                _ = lock(&self.secret_strings).insert(text.into())
+            }
             Value::List(items) => items
                 .iter()
                 .take(MAX_MEMBERS)
@@ -245,7 +250,6 @@ impl Vault {
     }
 
     /// Returns the passwords in `text` that the run has generated and stored nowhere.
-    #[doc(hidden)]
     pub fn unstored_passwords_in(&self, text: &str) -> Vec<Arc<str>> {
         let passwords = lock(&self.unstored_passwords);
         passwords.iter().filter(|it| !it.is_empty() && text.contains(&***it)).cloned().collect()

@@ -11,7 +11,7 @@ use crate::diagnostic::Result;
 use crate::source::{Source, SourceLocation};
 use protocol::value::Value;
 use std::sync::Arc;
-pub use writer::{to_folded_yaml, to_indented_yaml, to_yaml};
+pub use writer::{to_folded_yaml, to_yaml};
 
 /// A value and its source location. Cloning is cheap, and aliases share their anchor's node.
 #[derive(Debug, Clone)]
@@ -117,7 +117,7 @@ impl Node {
             Data::Bool(b) => Value::Bool(*b),
             Data::Int(i) => Value::Int(*i),
             Data::Float(f) => Value::Float(*f),
-            Data::Str(s) | Data::Exact(s) | Data::Vault(s) => Value::Str(s.clone()),
+            Data::Str(s) | Data::Exact(s) | Data::Vault(s) => Value::Str(s.clone().into()),
             Data::Unsafe(inner) => inner.raw_value(),
             Data::List(items) => Value::list(items.iter().map(Node::raw_value)),
             Data::Map(pairs) => Value::Map(Arc::new(

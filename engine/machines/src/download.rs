@@ -53,7 +53,7 @@ pub(crate) fn image(
 ) -> Result<()> {
     let template = Request {
         timeout: IMAGE_TIMEOUT,
-        patience: IDLE_TIMEOUT,
+        idle_timeout: IDLE_TIMEOUT,
         decompress: false,
         connections: Some(ConnectionPool::default()),
         ..request(url)

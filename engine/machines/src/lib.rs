@@ -3,8 +3,6 @@
 //! A [`Cluster`] is the declaration, a [`Store`] holds the machines that exist, and a [`Plan`] lists
 //! the differences. Only [`Plan::apply`] and [`stop`] change anything. QEMU is controlled through
 //! its monitor socket; the only processes that receive signals are this process's own children.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]

@@ -28,7 +28,6 @@ const POWER_BUTTON_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How the application of a plan ended, if it did not fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Outcome {
     /// All changes were made.
     Done,

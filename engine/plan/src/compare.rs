@@ -10,16 +10,15 @@ mod tampering;
 mod task_review;
 
 use super::calls::CallIndex;
+use super::document::PlanDocument;
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
-pub use guard::Confirm;
-pub use guard::{AllowanceUse, CallStatus, Guard, GuardedRun};
+pub use guard::{AllowanceUse, CallStatus, Confirm, Guard, GuardedRun};
 use indexmap::IndexMap;
-use loader::Vintage;
+use loader::load_change;
 use protocol::change::{Action, PartialContent};
 use protocol::model::format1;
 use std::collections::HashSet;
-pub use task_review::ARGUMENTS_FIELD;
-pub use task_review::TaskReview;
+pub use task_review::{ARGUMENTS_FIELD, TaskReview};
 
 /// A difference between a host and the saved plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,40 +35,21 @@ pub struct Deviation {
     pub found: String,
 }
 
-/// Identifies a task across runs of the same input.
-#[derive(Debug, PartialEq, Eq, Hash)]
-enum TaskKey<'p> {
-    /// The task's path, which a handler on the same line of its file shares.
-    Path { path: &'p str, is_handler: bool },
-    /// For plans without paths: the play name and the task's source location.
-    Location(&'p str, &'p str),
-}
-
-/// Returns true if a plan's tasks have paths. Only plans from version 0.1.0 do not.
-fn has_paths(plan: &Plan) -> bool {
-    plan.plays.iter().flat_map(|play| &play.tasks).any(|task| !task.path.is_empty())
-}
-
+/// Identifies a task across runs of the same input: its path, and whether it is a handler. A task and a handler on
+/// the same line of their files share a path.
+type TaskKey<'p> = (&'p str, bool);
 type SavedRow<'p> = (&'p PlannedTask, &'p PlannedResult);
 
 /// Returns a host's results by task. Several tasks may share a key, for example the handlers of a
 /// role that is used twice.
-fn rows_by_task<'p>(
-    plan: &'p Plan,
-    host: &str,
-    by_path: bool,
-) -> IndexMap<TaskKey<'p>, Vec<SavedRow<'p>>> {
+fn rows_by_task<'p>(plan: &'p Plan, host: &str) -> IndexMap<TaskKey<'p>, Vec<SavedRow<'p>>> {
     let mut rows: IndexMap<TaskKey<'p>, Vec<SavedRow<'p>>> = IndexMap::new();
     for play in &plan.plays {
         for task in &play.tasks {
             if let Some(row) =
                 task.hosts.get(host).filter(|row| row.is_reportable() || row.is_tolerated_failure())
             {
-                let key = if by_path {
-                    TaskKey::Path { path: &task.path, is_handler: task.handler }
-                } else {
-                    TaskKey::Location(&play.name, &task.place)
-                };
+                let key = (&*task.path, task.handler);
                 rows.entry(key).or_default().push((task, row));
             }
         }
@@ -121,16 +101,6 @@ struct Rules {
     checks_displayed_text: bool,
     /// True if the plan knew only some of the task's changes, so additional changes are allowed.
     is_partly_known: bool,
-    /// True if the release that saved the plan took values as known which are now known only after
-    /// apply. They are checked when their task runs.
-    defers_unknown_values: bool,
-    vintage: Vintage,
-}
-
-/// Returns the differences between the saved and the new plan of a host. `resumes` is true if part
-/// of the plan may already have been applied.
-pub fn deviations(saved: &Plan, new: &Plan, host: &str, resumes: bool) -> Vec<Deviation> {
-    Comparison { resumes, compares_text: true, is_legacy: false }.deviations(saved, new, host)
 }
 
 /// How a saved plan is compared with a new one before it is applied.
@@ -141,43 +111,23 @@ pub struct Comparison {
     /// False to compare only fingerprints, because more is redacted now than when the plan was
     /// saved.
     pub compares_text: bool,
-    /// True if the plan was saved by a release that did not list unreported actions.
-    pub is_legacy: bool,
 }
 
 impl Comparison {
-    /// Returns the differences between the saved and the new plan of a host.
-    pub fn deviations(self, saved: &Plan, new: &Plan, host: &str) -> Vec<Deviation> {
-        // Library callers do not pass the annotations.
-        let uses_footprints = !has_unread_file(new, host);
-        self.deviations_with_calls(
-            (saved, None),
-            (new, &CallIndex::default()),
-            host,
-            uses_footprints,
-        )
-    }
-
-    /// Like `deviations`, and also compares the plans' calls if the saved one records them.
-    /// `uses_footprints` is the saved plan's annotation.
-    #[doc(hidden)]
-    pub fn deviations_with_calls(
+    /// Returns the differences between the saved and the new plan of a host, and between their calls.
+    pub fn deviations(
         self,
-        (saved, saved_calls): (&Plan, Option<&CallIndex>),
+        (saved, saved_calls): (&Plan, &CallIndex),
         (new, new_calls): (&Plan, &CallIndex),
         host: &str,
-        uses_footprints: bool,
     ) -> Vec<Deviation> {
-        let Comparison { resumes, compares_text, is_legacy } = self;
         let rules = Rules {
-            requires_all_changes: !resumes,
-            checks_displayed_text: compares_text,
+            requires_all_changes: !self.resumes,
+            checks_displayed_text: self.compares_text,
             is_partly_known: false,
-            defers_unknown_values: is_legacy || !uses_footprints,
-            vintage: Vintage::of(!is_legacy, saved_calls.is_some()),
         };
         let mut deviations = compare_host(saved, new, host, rules);
-        for path in saved_calls.iter().flat_map(|calls| calls.switched_tasks(new_calls, host)) {
+        for path in saved_calls.switched_tasks(new_calls, host) {
             let task =
                 new.plays.iter().flat_map(|play| &play.tasks).find(|task| &*task.path == path);
             deviations.push(Deviation {
@@ -190,7 +140,7 @@ impl Comparison {
             });
         }
         // A differing change is the more helpful message.
-        if let Some(saved_calls) = saved_calls.filter(|_| deviations.is_empty()) {
+        if deviations.is_empty() {
             let changed = saved_calls.changed_tasks(new_calls, host);
             let tasks = new.host_results(host).map(|(task, _)| task);
             for task in tasks.filter(|task| changed.binary_search(&&*task.path).is_ok()) {
@@ -203,14 +153,26 @@ impl Comparison {
     }
 }
 
-/// Returns true if a plan leaves reading a file to the apply. Earlier releases used its present
-/// content, even after a command.
-fn has_unread_file(plan: &Plan, host: &str) -> bool {
-    let tasks = plan.plays.iter().flat_map(|play| &play.tasks);
-    let reads = tasks.filter(|task| playbook::short_name(&task.module) == "slurp");
-    reads
-        .filter_map(|task| task.hosts.get(host))
-        .any(|row| row.status == crate::event::Status::Unknown)
+/// Returns a deviation for each task of a host that needs a permission from a field that the saved plan lacks.
+/// Its apply would stop there, halfway.
+pub fn missing_permissions(saved: &PlanDocument, new: &PlanDocument, host: &str) -> Vec<Deviation> {
+    let unreported = new.unreported().iter().filter(|_| saved.unreported.is_none());
+    let unreported = unreported.filter(|entry| entry.hosts.iter().any(|name| name == host));
+    let mut tasks: Vec<(&str, &str)> = unreported
+        .filter(|entry| !entry.action.is_skipped && !entry.action.is_possible_removal)
+        .map(|entry| (&*entry.action.task, &*entry.action.place))
+        .collect();
+    let unknown =
+        new.plan.host_results(host).filter(|(_, row)| saved.calls.is_none() && row.is_unknown());
+    tasks.extend(unknown.map(|(task, _)| (&*task.name, &*task.place)));
+    let deviation = |(name, place)| Deviation {
+        host: host.into(),
+        task: format!("{name} ({place})"),
+        what: "what the task may do".into(),
+        expected: "nothing".into(),
+        found: "something that the plan does not record".into(),
+    };
+    tasks.into_iter().map(deviation).collect()
 }
 
 /// Compares a host's results in a new plan with the saved plan under `rules`, and returns the
@@ -246,11 +208,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         let Pair { expected, found, is_partly_known } = pair;
         allows_unplanned_tasks |= expected.is_some_and(|(task, row)| is_unknown_include(task, row));
         let Some((task, _)) = found.or(expected) else { continue };
-        // Earlier releases listed the handlers of possible removals. If a real change that notifies
-        // a handler is missing, that is a deviation of its own.
-        let requires_all_changes =
-            rules.requires_all_changes && !(rules.defers_unknown_values && task.handler);
-        let rules = Rules { is_partly_known, requires_all_changes, ..rules };
+        let rules = Rules { is_partly_known, ..rules };
         if let Some(((planned, _), (current, _))) =
             expected.zip(found).filter(|_| rules.checks_displayed_text)
         {
@@ -281,7 +239,7 @@ fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Devia
         if is_unexpected_handled_failure(expected, found) {
             allows_unplanned_tasks = true;
             let changes = expected.iter().flat_map(|row| &row.changes);
-            unapplied_changes.extend(changes.map(|change| rules.vintage.load_change(change)));
+            unapplied_changes.extend(changes.map(load_change));
         }
         if pair.is_unexpected_failure() {
             let reason = found.reason.clone().unwrap_or_default();
@@ -351,8 +309,7 @@ impl Pair<'_> {
 /// Pairs up the results of two plans: first all saved results, then those that only the new plan
 /// has.
 fn pair_results<'p>(saved: &'p Plan, new: &'p Plan, host: &str) -> Vec<Pair<'p>> {
-    let by_path = has_paths(saved);
-    let (saved, mut new) = (rows_by_task(saved, host, by_path), rows_by_task(new, host, by_path));
+    let (saved, mut new) = (rows_by_task(saved, host), rows_by_task(new, host));
     let mut pairs = Vec::new();
     for (key, mut planned) in saved {
         for found in new.get_mut(&key).map(std::mem::take).unwrap_or_default() {

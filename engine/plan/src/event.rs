@@ -2,7 +2,7 @@
 
 use language::diagnostic::Diagnostic;
 use language::source::SourceLocation;
-use language::unstable::url_passwords;
+use language::url_passwords;
 use language::vault::REDACTED;
 use language::yaml::Node;
 use playbook::Task;
@@ -11,9 +11,6 @@ use protocol::value::Value;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
-
-#[doc(hidden)]
-pub use crate::compat::event::*;
 
 /// The version of the JSON Lines event format.
 pub const VERSION: u32 = 1;
@@ -117,6 +114,9 @@ pub struct TaskInfo {
     pub id: u32,
     /// The rendered name, prefixed with the role: `role : name`.
     pub name: String,
+    /// The role that the name is prefixed with.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
     /// The module as written.
     pub module: String,
     /// `file:line`.
@@ -131,7 +131,7 @@ pub struct TaskInfo {
     pub handler: bool,
     /// True if the task runs in check mode.
     #[serde(skip)]
-    pub checks: bool,
+    pub is_check_mode: bool,
     /// The task's `register` variable.
     #[serde(skip)]
     pub register: Option<String>,
@@ -140,7 +140,17 @@ pub struct TaskInfo {
     pub task: Option<Arc<Task>>,
 }
 
+/// Removes the prefix `ROLE : ` from the name of a task of that role.
+pub(crate) fn without_role<'n>(name: &'n str, role: Option<&str>) -> &'n str {
+    role.and_then(|role| name.strip_prefix(role)?.strip_prefix(" : ")).unwrap_or(name)
+}
+
 impl TaskInfo {
+    /// Returns the task's name without its role.
+    pub fn own_name(&self) -> &str {
+        without_role(&self.name, self.role.as_deref())
+    }
+
     /// Returns the task's unrendered arguments with secrets redacted: `path=/etc/motd, mode=0644`.
     pub fn arguments(&self) -> String {
         let Some(action) = self.task.as_ref().map(|task| &task.action) else {
@@ -344,7 +354,6 @@ pub struct UnfinishedHost {
 /// Notifications sent in addition to events, for Ansible callbacks and for services that run
 /// Ansible playbooks.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub enum Notice {
     /// A task has notified a handler.
     Notified {
@@ -382,40 +391,34 @@ pub enum Notice {
         task: Arc<TaskInfo>,
         /// The host.
         host: String,
+        /// The host that the task is delegated to, if any.
+        delegate: Option<String>,
         /// The action, with secrets redacted.
         change: Change,
         /// True if whether the task runs, or its arguments, are known only after apply.
         unknown: bool,
     },
-    /// Like `Unreported`, for a task that acts on its delegate.
-    #[doc(hidden)]
-    UnreportedOnDelegate {
-        task: Arc<TaskInfo>,
-        host: String,
-        delegate: String,
-        change: Change,
-        unknown: bool,
-    },
     /// In a plan: a program or removal is skipped because of a result that an earlier step may change.
-    #[doc(hidden)]
+    #[expect(missing_docs, reason = "the names are self-explanatory")]
     SkippedProgram { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
     /// In a plan: the target of a removal is missing, but an earlier step may create it.
-    #[doc(hidden)]
+    #[expect(missing_docs, reason = "the names are self-explanatory")]
     PossibleRemoval { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
     /// New lines from a running program, redacted but not escaped.
-    #[doc(hidden)]
+    #[expect(missing_docs, reason = "the names are self-explanatory")]
     Output { host: String, output: protocol::wire::OutputLines },
     /// A message with a generated password that is stored nowhere. Only the output of an apply may
     /// show it. It is not escaped.
-    #[doc(hidden)]
+    #[expect(missing_docs, reason = "the names are self-explanatory")]
     UnstoredPassword { host: String, text: String },
 }
 
 /// How much of the output of running programs an observer shows.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ShownOutput {
+    /// Only the latest line.
     LatestLine,
+    /// Every line.
     AllLines,
 }
 
@@ -428,20 +431,17 @@ pub trait Observer: Send + Sync {
     fn notice(&self, _notice: &Notice) {}
 
     /// Returns true if the observer needs the return values of tasks, not just changes and errors.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         true
     }
 
     /// Precedes the start of a play. `describe` returns what Python callbacks can read about it.
-    #[doc(hidden)]
     fn prepare_play(&self, _describe: &dyn Fn() -> serde_json::Value) {}
 
     /// Precedes the events of the task with this ID. `tags` includes the inherited ones.
-    #[doc(hidden)]
     fn prepare_task(&self, _id: u32, _tags: &[String]) {}
 
     /// Returns how much of the output of running programs the observer needs, if any.
-    #[doc(hidden)]
     fn shown_output(&self) -> Option<ShownOutput> {
         None
     }
@@ -468,8 +468,8 @@ impl Observer for Observers {
     }
 
     /// Returns true if any observer needs the return values of tasks.
-    fn is_curious(&self) -> bool {
-        self.0.iter().any(|observer| observer.is_curious())
+    fn needs_return_values(&self) -> bool {
+        self.0.iter().any(|observer| observer.needs_return_values())
     }
 
     fn shown_output(&self) -> Option<ShownOutput> {

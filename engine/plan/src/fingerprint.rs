@@ -11,7 +11,6 @@ use host::review::{FINGERPRINT_BYTES, fingerprint};
 use language::files::checkout;
 use protocol::change::{Change, Field};
 use protocol::model::format1::minimum_version;
-use protocol::model::kind::Kind;
 use protocol::model::planned;
 use protocol::value::Value;
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
@@ -19,9 +18,6 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex, OnceLock};
-
-#[doc(hidden)]
-pub use crate::compat::fingerprint::*;
 
 /// The number of PBKDF2-HMAC-SHA256 rounds for secrets.
 const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("the round count is not zero");
@@ -117,11 +113,11 @@ impl Fingerprinter {
         let fingerprint_fields = |change: &Change| {
             let after = |field: &Field| {
                 fingerprint_if_known(&field.after).filter(|_| {
-                    minimum_version(Kind::of(&change.kind), &field.name, &field.after).is_none()
+                    minimum_version(change.kind.get(), &field.name, &field.after).is_none()
                 })
             };
             // The old values of a packaged file are only expected, because scripts may change it.
-            let is_observed = change.brought_by.is_none() || !Kind::of(&change.kind).is_path();
+            let is_observed = change.brought_by.is_none() || !change.kind.get().is_path();
             change
                 .fields
                 .iter()
@@ -188,23 +184,24 @@ mod tests {
 
     #[test]
     fn values_are_recognised_but_not_revealed() {
-        let sealer = Fingerprinter::new("key");
+        let fingerprinter = Fingerprinter::new("key");
         let change = |after: Value| {
-            [Change::new(Action::Update, "file", "/x").field("content", "old", after)]
+            [Change::new(Action::Update, protocol::kind::Kind::File, "/x")
+                .field("content", "old", after)]
         };
-        let seals = |sealer: &Fingerprinter, after: Value, hidden| {
-            sealer.fingerprint_changes(&change(after), hidden)[0][0].clone()
+        let seals = |fingerprinter: &Fingerprinter, after: Value, hidden| {
+            fingerprinter.fingerprint_changes(&change(after), hidden)[0][0].clone()
         };
-        let plain = seals(&sealer, "new".into(), false);
-        assert_eq!(plain, seals(&sealer, "new".into(), false));
-        assert_ne!(plain, seals(&sealer, "newer".into(), false));
+        let plain = seals(&fingerprinter, "new".into(), false);
+        assert_eq!(plain, seals(&fingerprinter, "new".into(), false));
+        assert_ne!(plain, seals(&fingerprinter, "newer".into(), false));
         assert_ne!(plain, seals(&Fingerprinter::new("other"), "new".into(), false));
-        assert_eq!(seals(&sealer, Value::unknown("r.stdout"), false).after, None);
-        let secret = seals(&sealer, Value::str("new").into_secret(), false);
+        assert_eq!(seals(&fingerprinter, Value::unknown("r.stdout"), false).after, None);
+        let secret = seals(&fingerprinter, Value::str("new").into_secret(), false);
         assert_ne!(secret.after, plain.after, "a secret is stretched");
         assert_eq!(
             secret.after,
-            seals(&sealer, "new".into(), true).after,
+            seals(&fingerprinter, "new".into(), true).after,
             "and so is what `no_log` hides"
         );
     }

@@ -8,21 +8,18 @@ mod sources;
 mod texts;
 mod traces;
 
-use crate::annotations::Annotations;
-use crate::calls::HostCalls;
+use crate::document::PlanDocument;
 use crate::fingerprint::Fingerprinter;
-use crate::saved::{Extras, SavedPlan};
 use crate::{Plan, PlannedField};
+use host::ledger::is_credential_variable;
 use host::review::fingerprint;
-use host::unstable::is_credential_variable;
 use indexmap::IndexSet;
 use protocol::hash_map::HashMap;
 use protocol::model::format1::is_unknown;
-use protocol::unstable::withheld::{NOT_SHOWN, is_metadata};
 use protocol::value::Value;
+use protocol::withheld::{NOT_SHOWN, is_metadata};
 use serde::{Deserialize, Serialize};
 pub use sources::{Source, record_private_file};
-use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -139,17 +136,14 @@ impl HiddenValues {
 
     /// Finds the values that a saved plan hides, once its tasks have been planned again. Also returns
     /// the sources that have changed. Their placeholders stay, and so match no actual change.
-    pub fn of_saved_plan(
-        saved: &SavedPlan,
-        annotations: &Annotations,
-    ) -> (HiddenValues, IndexSet<Source>) {
+    pub fn of_saved_plan(saved: &PlanDocument) -> (HiddenValues, IndexSet<Source>) {
         let fingerprinter = Fingerprinter::new(saved.key.as_str());
-        let sources: IndexSet<&Source> = annotations.hidden.iter().map(|it| &it.source).collect();
+        let sources: IndexSet<&Source> = saved.hidden.iter().map(|it| &it.source).collect();
         let current = sources.into_iter().flat_map(|source| Trace::of(source, true));
         let current: HashMap<String, Trace> =
             current.map(|trace| (trace.seal(&fingerprinter), trace)).collect();
         let (mut found, mut changed) = (Vec::new(), IndexSet::new());
-        for SealedTrace { source, form, seal } in annotations.hidden.iter().cloned() {
+        for SealedTrace { source, form, seal } in saved.hidden.iter().cloned() {
             match current.get(&seal) {
                 Some(trace) => found.push(Trace { source, form, ..trace.clone() }),
                 None => _ = changed.insert(source),
@@ -190,29 +184,44 @@ impl HiddenValues {
     }
 
     /// Replaces the values in all parts of a plan file, and records how to recognise them again.
-    pub fn hide_in_saved_plan(
-        &self,
-        saved: &mut SavedPlan,
-        extras: &mut Extras,
-        annotations: &mut Annotations,
-    ) {
+    pub fn hide_in_saved_plan(&self, saved: &mut PlanDocument) {
         if self.traces.is_empty() {
             return;
         }
         self.hide_replaced_values(&mut saved.plan);
-        let mut is_used = vec![false; self.traces.len()];
-        let mut hide = |text: &mut String| self.replace(text, |index| is_used[index] = true);
-        texts::edit_plan(&mut saved.plan, &mut hide);
-        texts::edit_unreported(extras, &mut hide);
-        texts::edit_calls(&mut annotations.calls, &mut hide);
+        let values = self.with_unused_placeholders(saved);
+        let mut is_used = vec![false; values.traces.len()];
+        texts::edit_compared(saved, &mut |text| {
+            values.replace(text, |index| is_used[index] = true)
+        });
         // An apply does not compare messages, so it does not need their values.
-        texts::edit_messages(&mut saved.plan, &mut |text| self.hide_in_text(text));
-        texts::edit_annotation_messages(annotations, &mut |text| self.hide_in_text(text));
+        texts::edit_messages(&mut saved.plan, &mut |text| values.hide_in_text(text));
+        texts::edit_document_messages(saved, &mut |text| values.hide_in_text(text));
         let fingerprinter = Fingerprinter::new(saved.key.as_str());
-        for (trace, _) in self.traces.iter().zip(is_used).filter(|(_, is_used)| *is_used) {
+        for (trace, _) in values.traces.iter().zip(is_used).filter(|(_, is_used)| *is_used) {
             let (source, seal) = (trace.source.clone(), trace.seal(&fingerprinter));
-            annotations.hidden.push(SealedTrace { source, form: trace.form, seal });
+            saved.hidden.push(SealedTrace { source, form: trace.form, seal });
         }
+    }
+
+    /// Renumbers each trace whose placeholder is also a part of the user's own text. Every placeholder that
+    /// a plan lists then stands for its value, wherever it occurs.
+    fn with_unused_placeholders(&self, saved: &mut PlanDocument) -> HiddenValues {
+        let mut lookalikes = BTreeSet::new();
+        texts::edit_compared(saved, &mut |text| {
+            if may_have_placeholder(text) {
+                lookalikes.insert(text.clone());
+            }
+        });
+        let mut traces = self.traces.clone();
+        let mut last_form = traces.iter().map(|trace| trace.form).max().unwrap_or_default();
+        for trace in &mut traces {
+            while lookalikes.iter().any(|text| text.contains(&trace.placeholder())) {
+                last_form += 1;
+                trace.form = last_form;
+            }
+        }
+        HiddenValues::new(traces)
     }
 
     /// Withholds the old values that one of these values replaces. They are probably the previous
@@ -245,22 +254,12 @@ impl HiddenValues {
     }
 
     /// Returns a saved plan with the values in place of their placeholders.
-    pub fn reveal<'p>(
-        &self,
-        saved: &'p SavedPlan,
-        extras: &'p Extras,
-    ) -> (Cow<'p, SavedPlan>, Cow<'p, Extras>) {
-        let (mut saved, mut extras) = (Cow::Borrowed(saved), Cow::Borrowed(extras));
+    pub fn reveal(&self, saved: &PlanDocument) -> PlanDocument {
+        let mut revealed = saved.clone();
         if !self.traces.is_empty() {
-            texts::edit_plan(&mut saved.to_mut().plan, &mut |text| self.restore(text));
-            texts::edit_unreported(extras.to_mut(), &mut |text| self.restore(text));
+            texts::edit_compared(&mut revealed, &mut |text| self.restore(text));
         }
-        (saved, extras)
-    }
-
-    /// Puts the values back into the calls of a saved plan.
-    pub fn reveal_calls(&self, calls: &mut Option<Vec<HostCalls>>) {
-        texts::edit_calls(calls, &mut |text| self.restore(text));
+        revealed
     }
 
     /// Calls `on_match` with the index of each trace that it replaces.
@@ -276,10 +275,14 @@ impl HiddenValues {
     }
 
     fn restore(&self, text: &mut String) {
-        if text.contains("(env ") || text.contains("(from ") {
+        if may_have_placeholder(text) {
             for trace in self.traces.iter().rev() {
                 *text = text.replace(&trace.placeholder(), &trace.text);
             }
         }
     }
+}
+
+fn may_have_placeholder(text: &str) -> bool {
+    text.contains("(env ") || text.contains("(from ")
 }

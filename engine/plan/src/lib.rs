@@ -1,44 +1,33 @@
 //! The plan: what a run would do or has done, by play, task and host. Reports render it, and files
 //! store it.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-pub mod annotations;
 pub mod calls;
 pub mod causes;
 pub mod compare;
-mod compat;
 mod conflicts;
 pub mod document;
 pub mod event;
-mod exposed_secrets;
 pub mod fingerprint;
-mod hidden_metadata;
 pub mod hidden_values;
 mod loop_rows;
 mod record;
-#[doc(hidden)]
 pub mod restarts;
 pub mod review;
 pub mod rules;
-pub mod saved;
 pub mod staleness;
 pub mod unified_diff;
 pub mod unreported;
-
-#[doc(hidden)]
-pub use crate::compat::*;
 
 pub use crate::event::SerialBatch;
 use crate::event::{Changed, Status};
 use fingerprint::Fingerprint;
 use indexmap::IndexMap;
 use protocol::change::{Action, PartialContent};
+use protocol::kind::Kind;
 use protocol::model::format1::may_be_same_text;
-use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
 use protocol::value::Value;
@@ -94,12 +83,14 @@ pub struct PlannedPlay {
 pub struct PlannedTask {
     /// The rendered name, prefixed with the role: `role : name`.
     pub name: String,
+    /// The role that the name is prefixed with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
     /// The module as written.
     pub module: String,
     /// `file:line`.
     pub place: String,
     /// Identifies the task across runs of the same input, regardless of which hosts take part.
-    /// Empty in plans from version 0.1.0.
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub path: Arc<str>,
     /// True if it is a handler.
@@ -110,6 +101,13 @@ pub struct PlannedTask {
     pub register: Option<String>,
     /// The result on each host.
     pub hosts: IndexMap<String, PlannedResult>,
+}
+
+impl PlannedTask {
+    /// Returns the task's name without its role.
+    pub fn own_name(&self) -> &str {
+        event::without_role(&self.name, self.role.as_deref())
+    }
 }
 
 /// The result of a task on a host.
@@ -135,7 +133,6 @@ pub struct PlannedResult {
 
 /// The result of a task on a host, with its position in the plan.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct HostResult<'a> {
     /// The index of the play.
     pub play_index: usize,
@@ -231,7 +228,6 @@ impl PlannedField {
 
 impl PlannedChange {
     /// Returns the kind of the resource.
-    #[doc(hidden)]
     pub fn resource_kind(&self) -> Kind {
         Kind::of_change(self.action, &self.kind, self.fields.iter().map(|field| &*field.name))
     }
@@ -371,18 +367,10 @@ impl Plan {
     }
 
     /// Returns the delegates of the results that a plan shows.
-    #[doc(hidden)]
     pub fn delegates(&self) -> indexmap::IndexSet<&str> {
         let rows =
             self.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
         rows.filter(|row| row.is_reportable()).filter_map(|row| row.delegate.as_deref()).collect()
-    }
-
-    /// Removes all delegates, so that a comparison ignores them.
-    #[doc(hidden)]
-    pub fn clear_delegates(&mut self) {
-        let tasks = self.plays.iter_mut().flat_map(|play| &mut play.tasks);
-        tasks.flat_map(|task| task.hosts.values_mut()).for_each(|row| row.delegate = None);
     }
 
     /// Returns each task with its result on one host, in order.
@@ -392,21 +380,6 @@ impl Plan {
     ) -> impl Iterator<Item = (&'a PlannedTask, &'a PlannedResult)> {
         let tasks = self.plays.iter().flat_map(|play| &play.tasks);
         tasks.filter_map(move |task| task.hosts.get(host).map(|row| (task, row)))
-    }
-
-    /// Returns a host's tasks and results play by play. The bool is true for the pseudo-play that
-    /// prunes resources that are no longer declared.
-    pub fn host_results_by_play<'a>(
-        &'a self,
-        host: &'a str,
-    ) -> impl Iterator<Item = (bool, Vec<(&'a PlannedTask, &'a PlannedResult)>)> {
-        let rows = move |play: &'a PlannedPlay| {
-            play.tasks
-                .iter()
-                .filter_map(move |task| task.hosts.get(host).map(|row| (task, row)))
-                .collect()
-        };
-        self.plays.iter().map(move |play| (play.undeclared, rows(play)))
     }
 
     /// Returns the results that a plan shows, task by task. A task lists its hosts in the order in
@@ -451,13 +424,11 @@ impl PlannedResult {
     }
 
     /// Returns the changes by entry, without the package dependencies that a plan does not list.
-    #[doc(hidden)]
     pub fn requested_entries(&self) -> impl Iterator<Item = &[PlannedChange]> {
         self.entries().filter(|entry| !entry[0].needed || entry[0].action == Action::Delete)
     }
 
     /// Returns the machine that the result of `host` changes: its delegate, or else `host`.
-    #[doc(hidden)]
     pub fn machine<'a>(&'a self, host: &'a str) -> &'a str {
         self.delegate.as_deref().unwrap_or(host)
     }

@@ -2,7 +2,6 @@
 
 mod result_log;
 
-use super::annotations::Annotations;
 use super::conflicts::FileEdits;
 use super::loop_rows::{self, Item};
 use super::unified_diff::{CONTEXT_LINES, unified_shown_as};
@@ -14,13 +13,13 @@ use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use protocol::change::{Change, Field, PartialContent};
 use protocol::hash_map::HashMap;
-use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::Value;
+use protocol::withheld::NOT_SHOWN;
 use result_log::ResultLog;
 use std::sync::Mutex;
 
 /// The name of the pseudo-play for resources that are no longer declared.
-pub(super) const UNDECLARED_PLAY_NAME: &str = "no longer declared";
+const UNDECLARED_PLAY_NAME: &str = "no longer declared";
 
 /// An observer that builds a plan from the events of a run.
 #[derive(Default)]
@@ -34,8 +33,6 @@ struct Recording {
     tasks: HashMap<u32, usize>,
     /// The number of entries that follow a task's first, because its loop has several rows.
     extra_entry_counts: HashMap<u32, usize>,
-    /// True to record loops as plans without `Annotations::names_delegates` do.
-    ignores_delegates: bool,
     /// The finished items of running loops, by step and host.
     items: HashMap<(u32, String), Vec<Item>>,
     file_edits: FileEdits,
@@ -108,15 +105,6 @@ impl Recording {
 }
 
 impl Recorder {
-    /// Creates a recorder whose plan can be compared with a saved plan that has these annotations.
-    #[doc(hidden)]
-    pub fn comparable_with(saved: &Annotations) -> Recorder {
-        Recorder(Mutex::new(Recording {
-            ignores_delegates: !saved.names_delegates,
-            ..Recording::default()
-        }))
-    }
-
     /// Returns a copy of the plan recorded so far.
     pub fn plan(&self) -> Plan {
         lock(&self.0).complete_plan().clone()
@@ -141,19 +129,14 @@ impl Recorder {
 
 impl Observer for Recorder {
     /// Returns false, because a plan stores changes and errors but not return values.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         false
     }
 
     fn notice(&self, notice: &Notice) {
         match notice {
-            Notice::Unreported { task, host, change, unknown } => {
-                lock(&self.0)
-                    .unreported
-                    .add(host, UnreportedAction::of(task, None, change, *unknown));
-            }
-            Notice::UnreportedOnDelegate { task, host, delegate, change, unknown } => {
-                let action = UnreportedAction::of(task, Some(delegate), change, *unknown);
+            Notice::Unreported { task, host, delegate, change, unknown } => {
+                let action = UnreportedAction::of(task, delegate.as_deref(), change, *unknown);
                 lock(&self.0).unreported.add(host, action);
             }
             Notice::SkippedProgram { task, host, delegate, change } => {
@@ -193,9 +176,8 @@ impl Observer for Recorder {
             Event::TaskStarted { task, host } => recording.start_task(task, host),
             Event::ItemDone { task, host, result } => {
                 recording.file_edits.record(task, host, result);
-                let mut item = Item::of(result);
-                item.delegate.take_if(|_| recording.ignores_delegates);
-                recording.items.entry((task.id, host.clone())).or_default().push(item);
+
+                recording.items.entry((task.id, host.clone())).or_default().push(Item::of(result));
             }
             Event::TaskDone { task, host, result } => {
                 if !result.looped {
@@ -219,6 +201,7 @@ impl PlannedTask {
             (name.clone(), module.clone(), location.clone(), path.clone(), register.clone());
         PlannedTask {
             name,
+            role: task.role.clone(),
             module,
             place: location,
             path,
@@ -261,7 +244,7 @@ impl PlannedChange {
         let fields = change.fields.iter().map(PlannedField::of).collect();
         PlannedChange {
             action: change.action,
-            kind: change.kind.clone(),
+            kind: change.kind.to_string(),
             name: change.name.clone(),
             fields,
             needed: change.needed,
@@ -280,7 +263,7 @@ impl PlannedField {
             Value::Float(seconds) if matches!(field.name.as_str(), "accessed" | "modified") => {
                 std::time::Duration::try_from_secs_f64(*seconds).map_or_else(
                     |_| value.clone(),
-                    |since_epoch| super::saved::format_timestamp(since_epoch).into(),
+                    |since_epoch| super::document::format_timestamp(since_epoch).into(),
                 )
             }
             value if value.is_withheld() => value

@@ -26,8 +26,7 @@ impl fmt::Display for SimultaneousRestart {
 
 impl PlannedChange {
     /// Returns true if the change restarts a service or a container that is known to be running.
-    #[doc(hidden)]
-    pub fn is_restart(&self) -> bool {
+    pub(crate) fn is_restart(&self) -> bool {
         let kind = self.resource_kind();
         (kind.is_service() || kind.is_workload())
             && self.fields.iter().any(|field| {

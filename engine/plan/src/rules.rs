@@ -5,7 +5,7 @@ use crate::{HostResult, Plan, PlannedChange, PlannedResult};
 use indexmap::{IndexMap, IndexSet};
 use language::printable::truncated_value;
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::protection::{Destruction, Protection, pattern_path};
 use protocol::value::Value;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,6 @@ const MAX_NAME_CHARS: usize = 200;
 /// A class of changes that `--fail-on` can reject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum ChangeClass {
     /// A resource is created.
     Create,
@@ -80,7 +79,6 @@ impl ChangeClass {
 
 /// The result of checking a plan against one rule.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Verdict {
     /// The rule as the user wrote it, such as `--fail-on remove`.
     pub rule: String,

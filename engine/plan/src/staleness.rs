@@ -4,7 +4,7 @@
 use super::{Plan, PlannedChange, PlannedResult};
 use crate::event::Status;
 use crate::unified_diff::diff_lines;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::UNKNOWN_PLACEHOLDER;
 use similar::ChangeTag;
 use std::collections::BTreeMap;

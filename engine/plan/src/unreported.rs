@@ -25,18 +25,15 @@ pub struct UnreportedAction {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unknown: bool,
     /// The host that the task is delegated to, if any.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delegate: Option<String>,
     /// True for a handler, which may have the same path as a task.
     #[serde(default, rename = "handler", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_handler: bool,
     /// True if the plan skips the task because of a result that an earlier step may change.
-    #[doc(hidden)]
     #[serde(default, rename = "skipped", skip_serializing_if = "std::ops::Not::not")]
     pub is_skipped: bool,
     /// True if the task removes this resource, although it is skipped or the resource is missing.
-    #[doc(hidden)]
     #[serde(default, rename = "possible_removal", skip_serializing_if = "std::ops::Not::not")]
     pub is_possible_removal: bool,
 }
@@ -53,7 +50,7 @@ impl UnreportedAction {
             task: task.name.clone(),
             place: task.place.clone(),
             path: task.path.to_string(),
-            kind: change.kind.clone(),
+            kind: change.kind.to_string(),
             name: change.name.clone(),
             unknown,
             delegate: delegate.map(str::to_owned),

@@ -5,7 +5,7 @@ use super::keywords::{self, Owner, describe_type, is_template, is_variable_name,
 use super::reader::Reader;
 use super::{Action, Block, Item, Loop, Task, Vars, substitute};
 use language::diagnostic::Diagnostic;
-use language::unstable::offline::{self, Cause, CauseKind};
+use language::offline::{self, Cause, CauseKind};
 use language::yaml::{Data, Node};
 use std::sync::Arc;
 

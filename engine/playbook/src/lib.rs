@@ -1,12 +1,9 @@
 //! The parsed form of playbooks: plays, blocks, tasks, roles and handlers. Nothing is rendered,
 //! merged or imported here.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-mod compat;
 pub mod composed_templates;
 mod files;
 mod item;
@@ -24,20 +21,15 @@ mod task_action;
 mod tests;
 pub mod walk;
 
-pub use task_action::action_arguments;
-pub use task_action::actions;
-pub use task_action::controller_actions;
 use task_action::{action, key_value};
+pub use task_action::{action_arguments, actions, controller_actions};
 
-#[doc(hidden)]
-pub use crate::compat::*;
 pub use action::{parse_key_values, unknown_module_error};
-pub use actions::accepts_free_form;
-pub use actions::{SECRET_NAME_PARTS, is_builtin_module, is_secret_argument, short_name};
+pub use actions::{
+    SECRET_NAME_PARTS, accepts_free_form, is_builtin_module, is_secret_argument, short_name,
+};
 pub use files::DuplicateKeyPolicy;
-pub use keywords::FUNCTIONS;
-pub use keywords::is_invalid_boolean;
-pub use keywords::is_task_keyword;
+pub use keywords::{FUNCTIONS, is_invalid_boolean, is_task_keyword};
 pub use language::collections::runtime::playbook_file;
 pub use library::search;
 pub use loader::Loader;
@@ -299,7 +291,6 @@ pub const OPTIONAL_PLAY_VARIABLE: &str = "engine_optional";
 
 impl Keywords {
     /// Returns true if the play or import with these keywords may have no hosts without a warning.
-    #[doc(hidden)]
     pub fn is_optional(&self) -> bool {
         self.vars.iter().any(|(name, node)| {
             name == OPTIONAL_PLAY_VARIABLE

@@ -22,9 +22,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-#[doc(hidden)]
-pub use crate::compat::library::*;
-
 /// The number of ancestor directories of a task file that are searched for `library`. A role's
 /// tasks are four levels below the playbook.
 const MAX_ANCESTOR_DIRS: usize = 6;
@@ -128,15 +125,8 @@ const NON_OVERRIDABLE_ACTIONS: [&str; 7] =
 static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> =
     Mutex::new(BTreeMap::new());
 
-/// Returns the task with its module name resolved: to a user's module or action plugin that
-/// overrides a built-in one (never for `ansible.builtin.NAME`), or to where a collection
-/// redirects it.
-pub fn resolve_task(task: &Arc<Task>) -> Arc<Task> {
-    resolve_task_among(task, &global_collections())
-}
-
-/// Resolves a task's module name as `resolve_task` does, searching these collections for short
-/// names.
+/// Returns the task with its module name resolved: to a user's module that overrides a built-in one, or
+/// to where a collection redirects it. Short names are searched in these collections.
 pub fn resolve_task_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
     let module = &task.action.module;
     let find_redirect = || {
@@ -209,12 +199,6 @@ static GLOBAL_COLLECTIONS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 /// Returns the collections that every play in the process searches.
 fn global_collections() -> Vec<String> {
     GLOBAL_COLLECTIONS.lock().unwrap_or_else(PoisonError::into_inner).clone()
-}
-
-/// Lets every play in the process call these collections' modules by short name, as if it listed
-/// them in `collections`.
-pub fn add_global_collections(names: Option<&Node>) {
-    valid_collection_names(names).into_iter().for_each(add_global_collection);
 }
 
 /// Adds a collection to those that every play in the process searches.
@@ -331,12 +315,6 @@ fn find_in_collection(name: &str, task_file: &Path) -> Option<PathBuf> {
     found.or_else(|| find(short_names::bundled_collection_dir(&collection)?))
 }
 
-/// Finds the Python action plugin for a task's module name, in an `action_plugins` directory or a
-/// collection.
-pub fn find_action_plugin(name: &str) -> Option<Plugin> {
-    find_action_plugin_among(name, &global_collections())
-}
-
 /// Finds the Python action plugin for a task's module name as `find_action_plugin` does, also
 /// searching `collections` for a short name.
 pub fn find_action_plugin_among(name: &str, collections: &[String]) -> Option<Plugin> {
@@ -371,12 +349,6 @@ pub fn supports_raw_params(name: &str, collections: &[String]) -> bool {
     };
     find_action_plugin_among(name, collections)
         .is_some_and(|plugin| std::fs::read_to_string(plugin.path).is_ok_and(declares_raw_params))
-}
-
-/// Returns true if a task may call this name: a module or action file exists for it, or a
-/// collection redirects it.
-pub fn module_exists(name: &str, task_file: &Path) -> bool {
-    module_exists_among(name, task_file, &global_collections())
 }
 
 /// Returns true if an external module, an action plugin or a redirect exists for this name, also

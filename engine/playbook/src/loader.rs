@@ -7,8 +7,8 @@ use super::reader::Reader;
 use super::role::{self, Role};
 use super::{Item, PlayItem, Playbook, Vars};
 use language::diagnostic::{Diagnostic, Result};
+use language::offline;
 use language::source::{Source, SourceLocation};
-use language::unstable::offline;
 use language::vault::Vault;
 use language::yaml::Node;
 use std::path::{Path, PathBuf};
@@ -92,7 +92,6 @@ impl Loader {
 
     /// Like `load_tasks`, for a look ahead. A task may rewrite the file before the run includes it, so
     /// it is not cached.
-    #[doc(hidden)]
     pub fn preview_tasks(&self, path: &Path) -> Result<Vec<Item>> {
         self.files.without_caching(path, || self.load_tasks(path))
     }
@@ -175,7 +174,6 @@ impl Loader {
     ///
     /// # Errors
     /// The same as [`Loader::load_role_among`].
-    #[doc(hidden)]
     pub fn load_role_or_substitute(
         &self,
         name: &str,
@@ -200,7 +198,6 @@ impl Loader {
 
     /// In a tolerant process, returns true if a role that was not found is one that users install,
     /// as opposed to a mistake.
-    #[doc(hidden)]
     pub fn is_dependency(&self, name: &str, playbook_dir: &Path, collections: &[String]) -> bool {
         offline::is_tolerant()
             && role::dependency::is_dependency(name, &self.roles_path, playbook_dir, collections)

@@ -2,7 +2,7 @@
 
 use super::files::Files;
 use language::diagnostic::Diagnostic;
-use language::unstable::offline;
+use language::offline;
 use language::yaml::Node;
 use std::path::Path;
 

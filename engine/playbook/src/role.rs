@@ -9,10 +9,10 @@ use super::reader::Reader;
 use super::{Item, RoleUse, VarTable, Vars, library, substitute};
 use galaxy::requirements::{Kind, install_hint};
 use language::diagnostic::{Diagnostic, Result};
+use language::offline::{self, Cause, CauseKind};
 use language::source::SourceLocation;
-use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::{Data, Node};
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
@@ -84,7 +84,6 @@ impl Role {
     }
 
     /// Returns true if the role stands for one that was not found.
-    #[doc(hidden)]
     pub fn is_substitute(&self) -> bool {
         self.substitute.is_some()
     }
@@ -526,10 +525,9 @@ fn role_not_found_error(name: &str, directories: &[PathBuf]) -> Diagnostic {
     };
     let searched: Vec<String> = directories.iter().map(display_absolute).collect();
     let error = Diagnostic::input(format!("role `{name}` was not found"));
-    let error = error.with_ansible_message(format!(
-        "The role '{name}' was not found in: {}",
-        searched.join(":")
-    ));
+    let error = error.caused_by(language::diagnostic::Cause::MissingFile).with_ansible_message(
+        format!("The role '{name}' was not found in: {}", searched.join(":")),
+    );
     error
         .note(format!("searched in: {}", language::files::format_path_list(directories)))
         .suggest_similar(name, candidates.iter().map(String::as_str))

@@ -2,8 +2,8 @@
 
 use super::{Action, Item, Task};
 use language::confinement::Identity;
+use language::offline::{self, Cause, CauseKind, marker_identity};
 use language::source::SourceLocation;
-use language::unstable::offline::{self, Cause, CauseKind, marker_identity};
 use language::yaml::{Data, Node};
 use std::path::Path;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ pub(super) mod overlay_holders;
 mod reader;
 mod shared_facts;
 mod suspension;
-pub(super) mod undeclared;
+pub(super) mod task_owners;
 mod upcoming_contents;
 
 use super::bootstrap::AgentProcess;
@@ -27,12 +27,10 @@ use language::locks::lock;
 use later_packages::LaterPackages;
 use protocol::change::Change;
 use protocol::hash_map::HashMap;
-use protocol::ledger::{Ledger, Run};
-use protocol::messages::{
-    self, AppliedPlanRecord, JournalStep, LockResponse, PendingHandler, RunIdentity,
-};
+use protocol::ledger::Run;
 use protocol::wire::{
-    Completion, FromAgent, HandlerQuery, Hello, Notification, OrphanedAgent, Request, ToAgent,
+    self, AppliedPlanRecord, FromAgent, HandlerQuery, Hello, JournalStep, LockResponse,
+    Notification, OrphanedAgent, PendingHandler, Request, Response, RunIdentity, ToAgent,
 };
 use reader::{Reader, exit_error};
 use std::collections::VecDeque;
@@ -55,17 +53,6 @@ const READ_BUFFER_BYTES: usize = 2048;
 
 /// An empty frame, which closes the agent's stdin.
 const CLOSE: Vec<u8> = Vec::new();
-
-/// One user's ledger on a host.
-#[derive(Debug, Clone)]
-pub struct HostLedger {
-    /// The user.
-    pub user: String,
-    /// The resources managed as this user.
-    pub ledger: Ledger,
-    /// True if root also has a ledger on the host that this user cannot read.
-    pub roots: bool,
-}
 
 /// Handlers for the callbacks that an agent makes while running a request.
 #[derive(Clone, Default)]
@@ -124,7 +111,7 @@ pub(crate) struct Agent {
     /// The prefetched names in the agent's ledger, until they are taken.
     ledger_names: Mutex<Option<Reply>>,
     /// That reply, once it has been received.
-    task_owners: tokio::sync::Mutex<Option<undeclared::TaskOwners>>,
+    task_owners: tokio::sync::Mutex<Option<task_owners::TaskOwners>>,
 }
 
 /// The pending reply to a query.
@@ -140,7 +127,7 @@ impl Reply {
 struct PendingRequest {
     /// The ID assigned by the caller.
     id: u64,
-    reply: oneshot::Sender<Result<Completion>>,
+    reply: oneshot::Sender<Result<Response>>,
     /// Changes reported ahead of the response.
     partial_changes: Vec<Change>,
     /// The request's entry in `upcoming_contents`.
@@ -187,20 +174,10 @@ impl Agent {
         let stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
         let Hello { user, pid, pending_handlers, file_system_id, lock_response, notices, .. } =
             match hello {
-                Ok(Ok(Some(FromAgent::Hello(hello))))
-                    if hello.version == messages::VERSION && hello.supports_wire =>
-                {
-                    hello
-                }
+                Ok(Ok(Some(FromAgent::Hello(hello)))) if hello.version == wire::VERSION => hello,
                 Ok(Ok(Some(FromAgent::Hello(Hello { version, .. })))) => {
-                    let summary = if version == messages::VERSION {
-                        format!("the agent on {host} is from an earlier build of version {version}")
-                    } else {
-                        format!(
-                            "the agent on {host} has version {version}, not {}",
-                            messages::VERSION
-                        )
-                    };
+                    let summary =
+                        format!("the agent on {host} has version {version}, not {}", wire::VERSION);
                     let error = Diagnostic::new(Kind::Unreachable, summary);
                     return Err(Box::new(error.hint("remove ~/.cache/engine on the host to upload the agent again. Agents in this program's directory must match its version")));
                 }
@@ -233,8 +210,6 @@ impl Agent {
             };
         tracing::debug!(host, user, "the agent is ready");
         let (frames, outgoing) = mpsc::channel(8);
-        // The receiver is still in scope, so this cannot fail.
-        let _ = frames.send(encode_frame(&ToAgent::Begin)?).await;
         let pending = Arc::new(Mutex::new(PendingRequests::default()));
         let (exited_sender, exited) = watch::channel(false);
         let link = Arc::new(Link::new(is_local(&file_system_id)));
@@ -295,7 +270,7 @@ impl Agent {
     pub(crate) async fn send_request(
         &self,
         request: Box<Request>,
-    ) -> Result<oneshot::Receiver<Result<Completion>>> {
+    ) -> Result<oneshot::Receiver<Result<Response>>> {
         self.send_with_retries(request, 0).await
     }
 
@@ -304,7 +279,7 @@ impl Agent {
         &self,
         mut request: Box<Request>,
         retries: u32,
-    ) -> Result<oneshot::Receiver<Result<Completion>>> {
+    ) -> Result<oneshot::Receiver<Result<Response>>> {
         let (reply, receiver) = oneshot::channel();
         let retry = (retries > 0).then(|| Retry { request: request.clone(), retries });
         if retry.is_some() {
@@ -480,17 +455,6 @@ impl Agent {
         }
     }
 
-    /// Reads the ledger of the agent's user.
-    pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
-        match self.query_agent(&ToAgent::ReadLedger).await? {
-            FromAgent::Ledger { ledger: Err(why), .. } => Err(unreadable_ledger_error(host, &why)),
-            FromAgent::Ledger { ledger: Ok(ledger), root_has_ledger } => {
-                Ok(HostLedger { user: self.user.clone(), ledger, roots: root_has_ledger })
-            }
-            _ => Err(agent_exited_error()),
-        }
-    }
-
     /// Locks the host against other runs.
     pub(crate) async fn lock(
         &self,
@@ -508,7 +472,7 @@ impl Agent {
         let frames = self.frames.downgrade();
         tokio::spawn(async move {
             loop {
-                tokio::time::sleep(messages::LOCK_HEARTBEAT_INTERVAL).await;
+                tokio::time::sleep(wire::LOCK_HEARTBEAT_INTERVAL).await;
                 let (Some(frames), Ok(heartbeat)) =
                     (frames.upgrade(), ToAgent::Heartbeat.to_frame())
                 else {
@@ -616,8 +580,8 @@ pub fn unreadable_ledger_error(host: &str, why: &str) -> Box<Diagnostic> {
 
 /// Waits for the response to a request.
 pub(crate) async fn await_response(
-    receiver: oneshot::Receiver<Result<Completion>>,
-) -> Result<Completion> {
+    receiver: oneshot::Receiver<Result<Response>>,
+) -> Result<Response> {
     receiver.await.unwrap_or_else(|_| Err(agent_exited_error()))
 }
 

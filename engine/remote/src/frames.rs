@@ -5,7 +5,7 @@ use super::contents::ContentStore;
 use super::startup::executable::{Executable, UploadFormat};
 use super::startup::sealing::seal;
 use formats::sealed_stream::StreamKey;
-use protocol::messages::{FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES};
+use protocol::wire::frames::{FRAME_LIMIT, MAX_CONTENT_CHUNK_BYTES};
 use protocol::wire::{FromAgent, ToAgent};
 use std::io::{self, BufRead, BufReader, Read};
 use std::sync::Arc;

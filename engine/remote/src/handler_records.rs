@@ -4,8 +4,7 @@ use super::Remotes;
 use super::agent::Account;
 use super::pending_handlers::ByAccount;
 use language::diagnostic::Result;
-use protocol::messages::PendingHandler;
-use protocol::wire::{HandlerQuery, Notification, ToAgent};
+use protocol::wire::{HandlerQuery, Notification, PendingHandler, ToAgent};
 use std::time::Duration;
 use transport::{Become, Connection, connection_lost_error};
 
@@ -14,7 +13,6 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(15);
 
 impl Remotes {
     /// Lists or removes the pending handlers of one user on a host.
-    #[doc(hidden)]
     pub async fn query_handlers(
         &self,
         connection: &Connection,
@@ -27,26 +25,22 @@ impl Remotes {
 
     /// Returns the handlers that earlier runs left for a play on a host, as far as this run has
     /// found them and not taken them over.
-    #[doc(hidden)]
     pub fn leftover_handlers(&self, host: &str, play: &str) -> Vec<Notification> {
         self.shared.pending_handlers.leftovers(host, play)
     }
 
     /// Makes this run responsible for clearing a leftover handler.
-    #[doc(hidden)]
     pub fn take_over_handler(&self, handler: &PendingHandler) {
         self.shared.pending_handlers.set_leftover(handler, false);
     }
 
     /// Reverts `take_over_handler`.
-    #[doc(hidden)]
     pub fn give_back_handler(&self, handler: &PendingHandler) {
         self.shared.pending_handlers.set_leftover(handler, true);
     }
 
-    /// Like `mark_handlers_run`, but keeps the leftovers that this run has not taken over, except
-    /// those of the run `resumed`.
-    #[doc(hidden)]
+    /// Records on a host that the handlers of these names have run. Keeps the leftovers that this run
+    /// has not taken over, except those of the run `resumed`.
     pub async fn mark_own_handlers_run(
         &self,
         host: &str,
@@ -62,14 +56,12 @@ impl Remotes {
 
     /// Returns the handlers that have run but may still be stored as pending, each with the host
     /// that stores it.
-    #[doc(hidden)]
     pub fn uncleared_handlers(&self) -> Vec<(String, Vec<PendingHandler>)> {
         let uncleared = self.shared.pending_handlers.uncleared().into_iter();
         uncleared.map(|(account, handlers)| (account.host, handlers)).collect()
     }
 
     /// Clears the `uncleared_handlers` that a host stores, reconnecting if necessary.
-    #[doc(hidden)]
     pub async fn retry_clearing_handlers(&self, host: &str) -> Result<()> {
         let mut result = Ok(());
         for (account, handlers) in self.shared.pending_handlers.uncleared() {

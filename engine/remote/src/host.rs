@@ -7,7 +7,7 @@ mod sessions;
 mod shared_agent;
 
 use super::agent::overlay_holders::OverlayHolders;
-use super::agent::{Agent, Callbacks, HostLedger, await_response};
+use super::agent::{Agent, Callbacks, await_response};
 use super::shared_once::SharedOnce;
 use super::startup::launcher::{LaunchState, Launcher};
 use super::timings::ConnectPhase;
@@ -17,10 +17,9 @@ use host::{Output, RollbackState};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use lifetime::{AgentOrigin, TransientAgents, is_other_user};
 use protocol::hash_map::HashMap;
-use protocol::ledger;
-use protocol::messages::{self, AppliedPlanRecord, RunIdentity, UndeclaredResources};
-use protocol::unstable::name_service::{self, Key};
-use protocol::wire::{Completion, Mode, Request, ToAgent};
+use protocol::name_service::{self, Key};
+use protocol::wire::{AppliedPlanRecord, Mode, Request, Response, RunIdentity, ToAgent};
+use protocol::{ledger, wire};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::oneshot;
@@ -208,19 +207,6 @@ impl Host {
         &self.connection
     }
 
-    /// Returns the resources in a user's ledger that would be left undeclared if the run ended now.
-    pub(crate) async fn find_undeclared(
-        self: &Arc<Self>,
-        shared: &Arc<Shared>,
-        user: Option<&Become>,
-        run: ledger::Run,
-    ) -> Result<UndeclaredResources> {
-        self.agent(shared, self.become_user(user))
-            .await?
-            .find_undeclared(&self.connection.host, run)
-            .await
-    }
-
     /// Returns the ids of a project's runs that were interrupted on this host, as the agent of
     /// `user` sees them.
     pub(crate) async fn interrupted_runs(
@@ -311,7 +297,7 @@ impl Host {
     pub(crate) async fn mark_failure_final(
         &self,
         user: Option<&Become>,
-        step: Box<messages::JournalStep>,
+        step: Box<wire::JournalStep>,
     ) {
         let agent = self.agents().get(&self.become_user(user).cloned()).and_then(|slot| slot.get());
         if let Some(agent) = agent.filter(|agent| agent.is_alive()) {
@@ -341,15 +327,6 @@ impl Host {
             .await?
             .rename_project(project.into(), new_name.map(str::to_owned))
             .await
-    }
-
-    /// Reads a user's ledger of managed resources from the host.
-    pub(crate) async fn ledger(
-        self: &Arc<Self>,
-        shared: &Arc<Shared>,
-        user: Option<&Become>,
-    ) -> Result<HostLedger> {
-        self.agent(shared, self.become_user(user)).await?.ledger(&self.connection.host).await
     }
 
     /// Runs a command line without an agent.
@@ -428,7 +405,7 @@ impl Host {
         &self,
         agent: &Arc<Agent>,
         request: Box<Request>,
-    ) -> Result<oneshot::Receiver<Result<Completion>>> {
+    ) -> Result<oneshot::Receiver<Result<Response>>> {
         let _overlay_lock = self.overlay_holders.move_overlay_to(agent).await?;
         agent.send_request(request).await
     }
@@ -666,14 +643,14 @@ impl Host {
 
 /// A request whose result has yet to arrive.
 pub struct SentRequest {
-    receiver: oneshot::Receiver<Result<Completion>>,
+    receiver: oneshot::Receiver<Result<Response>>,
     /// True if the host is the controller.
     pub is_local: bool,
 }
 
 impl SentRequest {
     /// Returns a request that already has its result.
-    fn ready_response(response: Result<Completion>) -> SentRequest {
+    fn ready_response(response: Result<Response>) -> SentRequest {
         let (reply, receiver) = oneshot::channel();
         // The receiver is still in scope, so this cannot fail.
         let _ = reply.send(response);
@@ -684,7 +661,7 @@ impl SentRequest {
     ///
     /// # Errors
     /// Kind `Unreachable` when the connection died.
-    pub async fn wait(self) -> Result<Completion> {
+    pub async fn wait(self) -> Result<Response> {
         await_response(self.receiver).await
     }
 }

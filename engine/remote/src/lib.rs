@@ -1,12 +1,9 @@
 //! Manages agents on hosts: one per user, started over a transport and driven by the wire protocol.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod agent;
-mod compat;
 mod frames;
 mod handler_records;
 mod host;
@@ -15,30 +12,26 @@ mod logins;
 mod package_archives;
 mod pending_handlers;
 mod raw;
+mod requests;
 mod restart;
 mod run_lock;
 mod startup;
 mod timings;
 mod transfer;
-#[doc(hidden)]
-pub mod unstable;
 
 use transfer::{compression, contents, shared_once};
 
+pub use agent::output_receivers::OutputReceiver;
+pub use agent::task_owners::TaskOwners;
+pub use host::SentRequest;
 pub use startup::escalation;
 use startup::{bootstrap, program};
 
-pub use agent::HostLedger;
 pub use agent::unreadable_ledger_error;
-pub use compat::requests::{PendingResponse, removes_user};
 pub use contents::ContentStore;
-pub use run_lock::LockingRun;
-pub use run_lock::ResumedRun;
-pub use run_lock::user_at_machine;
+pub use run_lock::{LockingRun, ResumedRun, user_at_machine};
 pub use timings::{ConnectPhase, Timing};
 
-#[doc(hidden)]
-pub use crate::compat::*;
 use ::host::RollbackState;
 use agent::approvals::Approver;
 use agent::later_packages::LaterPackages;
@@ -54,7 +47,7 @@ pub use program::AGENT_BUILD_ID;
 use program::Program;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{self, HostRun};
-use protocol::messages::{self, PendingHandler, UndeclaredResources};
+use protocol::wire;
 use protocol::wire::ToAgent;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
@@ -158,9 +151,7 @@ impl Remotes {
     pub fn with_program(contents: Arc<ContentStore>, program: &Path) -> Remotes {
         Remotes::build(contents, Program::at(program))
     }
-    /// Fails unless there is an agent for a host whose `uname -sm` prints `uname`. Not part of the
-    /// public API.
-    #[doc(hidden)]
+    /// Fails unless there is an agent for a host whose `uname -sm` prints `uname`.
     pub fn require_agent(&self, host: &str, uname: &str) -> Result<()> {
         self.shared.program.require_agent(host, uname)
     }
@@ -227,12 +218,11 @@ impl Remotes {
     }
 
     /// Calls `receive` with the output of the programs that request `id` runs.
-    #[doc(hidden)]
     pub fn receive_output(
         &self,
         id: u64,
         receive: impl Fn(protocol::wire::OutputLines) + Send + Sync + 'static,
-    ) -> unstable::OutputReceiver {
+    ) -> OutputReceiver {
         self.shared.callbacks.output.register(id, Arc::new(receive))
     }
 
@@ -247,7 +237,7 @@ impl Remotes {
     /// Runs a command line over the bare transport, without an agent: for `raw`.
     ///
     /// # Errors
-    /// Kind `Unreachable`, as for [`Remotes::run`].
+    /// Kind `Unreachable`, as for [`Remotes::run_request`].
     pub async fn run_raw(
         &self,
         connection: &Connection,
@@ -270,21 +260,6 @@ impl Remotes {
     pub fn timings(&self) -> Vec<Timing> {
         self.shared.timings.all()
     }
-    /// Takes the handlers that earlier runs notified but did not run for a play on a host, as the
-    /// agents started so far report; each is returned once. Those of the run `except_run` stay
-    /// pending.
-    pub fn take_pending_handlers(
-        &self,
-        host: &str,
-        play: &str,
-        except_run: Option<&str>,
-    ) -> Vec<PendingHandler> {
-        let leftovers = self.leftover_handlers(host, play).into_iter().map(|found| found.pending);
-        let taken: Vec<_> =
-            leftovers.filter(|handler| except_run != Some(handler.run.as_str())).collect();
-        taken.iter().for_each(|handler| self.take_over_handler(handler));
-        taken
-    }
     /// Clears on a host the pending handlers of a play that this run notified or took over, and
     /// those of the run `resumed`, except those named in `remaining`.
     pub async fn clear_finished_handlers(
@@ -301,10 +276,6 @@ impl Remotes {
     pub async fn cancel_notifications(&self, host: &str, play: &str, names: &[String]) {
         let cancelled = self.shared.pending_handlers.remove_own(host, play, names, None);
         self.clear_unneeded_handlers(cancelled).await;
-    }
-    /// Records on a host that the handlers of these names have run, whichever run notified them.
-    pub async fn mark_handlers_run(&self, host: &str, play: &str, names: &[String]) {
-        self.clear_run_handlers(self.shared.pending_handlers.remove_named(host, play, names)).await;
     }
     /// Records the end of a run on every agent; `succeeded` means that it succeeded on all hosts.
     /// Returns an error message for each agent that could not record it. If everything succeeded,
@@ -334,7 +305,7 @@ impl Remotes {
     /// sees them.
     ///
     /// # Errors
-    /// As for [`Remotes::run`].
+    /// As for [`Remotes::run_request`].
     pub async fn interrupted_runs(
         &self,
         connection: &Connection,
@@ -347,30 +318,30 @@ impl Remotes {
     /// returns when and by whom.
     ///
     /// # Errors
-    /// As for [`Remotes::run`], and kind `Failed` if earlier use cannot be determined.
+    /// As for [`Remotes::run_request`], and kind `Failed` if earlier use cannot be determined.
     pub async fn record_plan_use(
         &self,
         connection: &Connection,
         plan: &str,
-        run: &messages::RunIdentity,
+        run: &wire::RunIdentity,
     ) -> Result<Option<String>> {
         self.host(connection).record_plan_use(&self.shared, plan, run).await
     }
     /// Returns a host's record of applying a saved plan, if any.
     ///
     /// # Errors
-    /// As for [`Remotes::run`], and kind `Failed` if the record cannot be read.
+    /// As for [`Remotes::run_request`], and kind `Failed` if the record cannot be read.
     pub async fn find_plan_use(
         &self,
         connection: &Connection,
         plan: &str,
-    ) -> Result<Option<messages::AppliedPlanRecord>> {
+    ) -> Result<Option<wire::AppliedPlanRecord>> {
         self.host(connection).find_plan_use(&self.shared, plan).await
     }
     /// Records on a host that a saved plan was fully applied on all its hosts.
     ///
     /// # Errors
-    /// As for [`Remotes::run`].
+    /// As for [`Remotes::run_request`].
     pub async fn mark_plan_applied(&self, connection: &Connection, plan: &str) -> Result<()> {
         self.host(connection).mark_plan_applied(&self.shared, plan).await
     }
@@ -378,7 +349,7 @@ impl Remotes {
     /// anything that is missing becomes unknown. `why` names the cause.
     ///
     /// # Errors
-    /// As for [`Remotes::run`].
+    /// As for [`Remotes::run_request`].
     pub async fn mark_content_unknown(
         &self,
         connection: &Connection,
@@ -394,7 +365,7 @@ impl Remotes {
     /// changes stay.
     ///
     /// # Errors
-    /// As for [`Remotes::run`].
+    /// As for [`Remotes::run_request`].
     pub async fn rollback_timer_state(
         &self,
         connection: &Connection,
@@ -408,7 +379,7 @@ impl Remotes {
     /// firewall if it opened one.
     ///
     /// # Errors
-    /// As for [`Remotes::run`].
+    /// As for [`Remotes::run_request`].
     pub async fn open_ssh_port(
         &self,
         connection: &Connection,
@@ -421,7 +392,7 @@ impl Remotes {
     /// would.
     ///
     /// # Errors
-    /// As for [`Remotes::run`].
+    /// As for [`Remotes::run_request`].
     pub async fn predicted_lockout(
         &self,
         connection: &Connection,
@@ -432,7 +403,7 @@ impl Remotes {
     /// Rolls back a run's changes to login access on a host.
     ///
     /// # Errors
-    /// As for [`Remotes::run`].
+    /// As for [`Remotes::run_request`].
     pub async fn roll_back_access(
         &self,
         connection: &Connection,
@@ -447,7 +418,7 @@ impl Remotes {
         &self,
         connection: &Connection,
         user: Option<&Become>,
-        step: Box<messages::JournalStep>,
+        step: Box<wire::JournalStep>,
     ) {
         self.host(connection).mark_failure_final(user, step).await;
     }
@@ -460,31 +431,11 @@ impl Remotes {
             .flat_map(|host| host.users().into_iter().map(|user| (host.connection().clone(), user)))
             .collect()
     }
-    /// Returns the resources in a user's ledger on a host that would be left undeclared if the run
-    /// ended now.
-    ///
-    /// # Errors
-    /// As for [`Remotes::run`].
-    pub async fn find_undeclared(
-        &self,
-        connection: &Connection,
-        user: Option<&Become>,
-        run: &ledger::Run,
-    ) -> Result<UndeclaredResources> {
-        let host_runs =
-            run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
-        self.host(connection).find_undeclared(&self.shared, user, with_hosts(run, host_runs)).await
-    }
-    /// Takes the project and host names under which the ledgers of a host's live agents have tasks.
-    /// Agents report them after locking the host, so they are unavailable in a plan.
-    pub async fn take_task_owners(&self, host: &str) -> Option<Vec<ledger::TaskOwner>> {
-        unstable::take_task_owners(self, host).await.map(|owners| owners.names)
-    }
     /// Renames a project in a user's ledger on a host, or removes it if `new_name` is `None`.
     /// Returns how many tasks it had.
     ///
     /// # Errors
-    /// As for [`Remotes::run`], and kind `Failed` if the ledger cannot be written.
+    /// As for [`Remotes::run_request`], and kind `Failed` if the ledger cannot be written.
     pub async fn rename_project(
         &self,
         connection: &Connection,
@@ -493,17 +444,6 @@ impl Remotes {
         new_name: Option<&str>,
     ) -> Result<usize> {
         self.host(connection).rename_project(&self.shared, user, project, new_name).await
-    }
-    /// Reads a user's ledger of managed resources from a host.
-    ///
-    /// # Errors
-    /// As for [`Remotes::run`].
-    pub async fn ledger(
-        &self,
-        connection: &Connection,
-        user: Option<&Become>,
-    ) -> Result<HostLedger> {
-        self.host(connection).ledger(&self.shared, user).await
     }
     /// Prevents the agents of all hosts from starting requests that were pipelined ahead of their
     /// turn.

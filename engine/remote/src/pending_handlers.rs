@@ -3,8 +3,7 @@
 use super::agent::{Account, Agent};
 use indexmap::IndexMap;
 use language::diagnostic::Result;
-use protocol::messages::PendingHandler;
-use protocol::wire::{HandlerOwner, HandlerQuery, Notification, Notifier};
+use protocol::wire::{HandlerOwner, HandlerQuery, Notification, Notifier, PendingHandler};
 use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -204,11 +203,6 @@ impl PendingHandlers {
         self.remove(host, play, names, |entry| {
             !entry.is_leftover || resumed == Some(entry.handler.run.as_str())
         })
-    }
-
-    /// Removes a play's handlers with these names on a host, whichever run notified them.
-    pub(crate) fn remove_named(&self, host: &str, play: &str, names: &[String]) -> ByAccount {
-        self.remove(host, play, names, |_| true)
     }
 
     /// Removes the entries with these names for which `is_done` holds, and returns them.

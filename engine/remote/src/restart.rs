@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 impl Remotes {
     /// Restarts a host's ended agents, so that they can record the end of the run.
-    #[doc(hidden)]
     pub async fn restart_ended_agents(&self, host: &str) {
         for login in self.shared.logins.of_host(host) {
             if let Err(error) = self.running_or_restarted(&login.account).await {

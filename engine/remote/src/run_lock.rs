@@ -2,8 +2,7 @@
 
 use super::agent::Agent;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use protocol::messages::{LockResponse, PendingHandler, RunIdentity};
-use protocol::wire::OrphanedAgent;
+use protocol::wire::{LockResponse, OrphanedAgent, PendingHandler, RunIdentity};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,8 +17,8 @@ const LEFTOVER_PROCESS_TIMEOUT: Duration = Duration::from_secs(600);
 pub struct LockingRun {
     /// Identifies this run to other runs.
     pub claim: RunIdentity,
-    /// The lock timeout: how long to wait for a host that another run has locked.
-    pub patience: Duration,
+    /// How long to wait for a host that another run has locked.
+    pub lock_timeout: Duration,
     /// The warning callback. It is called, for example, when the run has to wait for a lock.
     pub tell: Arc<dyn Fn(Diagnostic) + Send + Sync>,
 }
@@ -73,7 +72,7 @@ pub fn user_at_machine() -> String {
 
 impl LockingRun {
     /// Acquires the lock on a host through an agent, and starts the heartbeat. Waits for another
-    /// run for up to the lock timeout (`patience`), and reports that through the warning callback
+    /// run for up to the lock timeout (`lock_timeout`), and reports that through the warning callback
     /// (`tell`). Returns the handlers that earlier runs left pending.
     pub(super) async fn acquire_lock(
         &self,
@@ -90,9 +89,9 @@ impl LockingRun {
             };
             let LockResponse {
                 holder,
-                trouble: lock_error,
-                doing,
-                owed: pending_handlers,
+                write_error: lock_error,
+                running_program: doing,
+                pending_handlers,
                 notices,
             } = response;
             let running_program = orphan.as_ref().map(|orphan| orphan.program.clone()).or(doing);
@@ -117,10 +116,10 @@ impl LockingRun {
             };
             let RunIdentity { project, by, since, .. } = &holder;
             // A timeout of zero never waits, even for leftover processes.
-            let timeout = self.patience.max(
+            let timeout = self.lock_timeout.max(
                 running_program
                     .as_ref()
-                    .filter(|_| !self.patience.is_zero())
+                    .filter(|_| !self.lock_timeout.is_zero())
                     .map_or(Duration::ZERO, |_| LEFTOVER_PROCESS_TIMEOUT),
             );
             let remaining = timeout.saturating_sub(started_at.elapsed());

@@ -12,8 +12,7 @@ mod notices;
 use super::minimal::MinimalOutput;
 pub use console::Console;
 pub use details::ResultLayout;
-pub(super) use details::to_indented_json;
-pub(super) use details::to_one_line_json;
+pub(super) use details::{to_indented_json, to_one_line_json};
 use included::{IncludedFiles, has_included_files};
 use indexmap::IndexMap;
 pub use job_events::{JobEvent, JobEvents, Listener};
@@ -34,9 +33,6 @@ use std::sync::Mutex;
 use terminal::escape;
 use terminal::escape::{escape_multiline, escape_single_line};
 use terminal::paint::Paint;
-
-#[doc(hidden)]
-pub use crate::compat::ansible::*;
 
 /// The options of Ansible's default output callback.
 #[derive(Debug, Clone)]
@@ -246,13 +242,12 @@ impl AnsibleOutput {
         let kind = if task.handler { "RUNNING HANDLER" } else { "TASK" };
         let arguments = if self.style.arguments { task.arguments() } else { String::new() };
         let title = format!("{} {}", task.name, escape_single_line(&arguments));
-        let print_output =
-            || {
-                self.print_unless_results_only(&self.banner_with_check_marker(
-                    &format!("{kind} [{}]", title.trim_end()),
-                    task.checks,
-                ))
-            };
+        let print_output = || {
+            self.print_unless_results_only(&self.banner_with_check_marker(
+                &format!("{kind} [{}]", title.trim_end()),
+                task.is_check_mode,
+            ))
+        };
         match &self.events {
             Some(events) => events.begin_task(task, print_output),
             None => print_output(),
@@ -484,7 +479,7 @@ impl Observer for AnsibleOutput {
     }
 
     /// Returns true if the return values of tasks are needed: with `-v`, or for job events.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         self.style.verbosity > 0 || self.events.is_some()
     }
 
@@ -579,7 +574,7 @@ impl AnsibleOutput {
             }
             Event::ItemDone { task, host, result } => self.print_status_line(task, host, result),
             Event::Retry { task, host, left } => {
-                let (_, name_without_role) = task.role_and_name();
+                let name_without_role = task.own_name();
                 // As in Ansible, the upcoming attempt is already counted.
                 let left = left - 1;
                 self.console.print_line(&self.paint.cyan(&format!(
@@ -594,8 +589,8 @@ impl AnsibleOutput {
                         format!(".\nOrigin: {}\n", escape_single_line(&location.to_string()))
                     },
                 );
-                // Prefer Ansible's wording (`said`), if the diagnostic has one.
-                let text = problem.as_ref().and_then(|p| p.said.as_ref()).map_or_else(
+                // Prefer Ansible's wording, if the diagnostic has one.
+                let text = problem.as_ref().and_then(|p| p.ansible_message.as_ref()).map_or_else(
                     || text.clone(),
                     |ansible_message| escape_multiline(ansible_message).into_owned(),
                 );

@@ -59,9 +59,10 @@ fn escape_task(task: &mut Arc<TaskInfo>, host: &mut String) {
         .into_iter()
         .any(|text| matches!(escape_single_line(text), Cow::Owned(_)))
     {
-        let TaskInfo { name, module, place: location, .. } = Arc::make_mut(task);
+        let TaskInfo { name, role, module, place: location, .. } = Arc::make_mut(task);
         [name, module, location]
             .into_iter()
+            .chain(role)
             .for_each(|text| escape_in_place(text, escape_single_line));
     }
 }
@@ -74,7 +75,8 @@ fn needs_no_escaping(result: &TaskResult) -> bool {
         .delegate
         .iter()
         .chain(&result.item)
-        .chain(result.changes.iter().flat_map(|change| [&change.kind, &change.name]));
+        .map(String::as_str)
+        .chain(result.changes.iter().flat_map(|change| [change.kind.name(), &change.name]));
     multiline_texts.into_iter().all(|text| matches!(escape_multiline(text), Cow::Borrowed(_)))
         && single_line_texts
             .into_iter()
@@ -95,9 +97,8 @@ fn escape_result(result: &mut TaskResult) {
         .iter_mut()
         .chain(&mut result.item)
         .for_each(|text| escape_in_place(text, escape_single_line));
-    result
-        .changes
-        .iter_mut()
-        .flat_map(|change| [&mut change.kind, &mut change.name])
-        .for_each(|text| escape_in_place(text, escape_single_line));
+    for change in &mut result.changes {
+        change.kind = escape_single_line(&change.kind).into_owned().into();
+        escape_in_place(&mut change.name, escape_single_line);
+    }
 }

@@ -1,12 +1,9 @@
 //! Renders plans and runs for people and for programs.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod ansible;
-mod compat;
 mod escaped_events;
 pub mod listeners;
 pub mod live;
@@ -17,6 +14,3 @@ mod program_output;
 pub mod resume_hint;
 mod similar_messages;
 pub mod tree;
-
-#[doc(hidden)]
-pub use crate::compat::*;

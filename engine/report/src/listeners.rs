@@ -13,18 +13,12 @@ mod timer;
 
 pub use super::ansible::{JobEvent, Listener};
 pub use json::JsonOutput;
-pub use junit::Junit;
-pub use junit::JunitOptions;
+pub use junit::{Junit, JunitOptions};
 pub use log_plays::LogPlays;
-pub use mail::Mail;
-pub use mail::MailDelivery;
-pub use mail::MailEnvelope;
-pub use notifications::Notifier;
-pub use notifications::NotifyWhen;
+pub use mail::{Mail, MailDelivery, MailEnvelope};
+pub use notifications::{Notifier, NotifyWhen};
 pub use profile_tasks::ProfileTasks;
-pub use python::Callback;
-pub use python::PythonCallbacks;
-pub use python::StopRun;
+pub use python::{Callback, PythonCallbacks, StopRun};
 pub use slack::Slack;
 pub use smtp::Login;
 pub use timer::Timer;
@@ -99,7 +93,6 @@ impl JobEventEmitter {
     }
 
     /// Sets the host pattern of each play, by the play's name.
-    #[doc(hidden)]
     pub fn set_host_patterns(&self, patterns: HashMap<String, String>) {
         self.events.set_play_patterns(patterns);
     }

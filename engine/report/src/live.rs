@@ -27,9 +27,6 @@ use terminal::output::{eprint, eprint_with_colours, print};
 use terminal::paint::Paint;
 use terminal::wrap;
 
-#[doc(hidden)]
-pub use crate::compat::live::*;
-
 /// Shows a run. Progress, warnings and errors go to standard error, and so do the results unless
 /// they are moved to standard output.
 pub struct ProgressDisplay {
@@ -121,7 +118,6 @@ impl ProgressDisplay {
     }
 
     /// Creates the output of an apply, whose results go to standard output.
-    #[doc(hidden)]
     pub fn for_apply(verbosity: u8) -> ProgressDisplay {
         ProgressDisplay { has_results_on_stdout: true, ..ProgressDisplay::new(verbosity, false) }
     }
@@ -389,7 +385,6 @@ impl ProgressDisplay {
     }
 
     /// Returns the totals, after a blank line.
-    #[doc(hidden)]
     pub fn totals(&self, counts: &[(String, Counts)]) -> String {
         let elapsed = self.started.elapsed();
         format!("\n{}\n", final_report::format_totals(counts, elapsed, self.result_paint()))
@@ -442,7 +437,7 @@ fn indent_lines(text: &str) -> String {
 
 impl Observer for ProgressDisplay {
     /// Returns true if the return values of tasks are needed, which is only with `-v`.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         self.verbosity > 0
     }
 

@@ -12,9 +12,6 @@ use terminal::escape::{escape_json, escape_multiline};
 use terminal::output::{eprint, print, streams_are_merged};
 use terminal::paint::Paint;
 
-#[doc(hidden)]
-pub use crate::compat::minimal::*;
-
 /// Writes to standard output.
 pub struct MinimalOutput {
     paint: Paint,
@@ -45,7 +42,6 @@ impl MinimalOutput {
     }
 
     /// Also prints the lines of slow programs to stderr while they run.
-    #[doc(hidden)]
     pub fn with_live_output(self) -> MinimalOutput {
         MinimalOutput { streamed: Some(Mutex::default()), ..self }
     }

@@ -144,7 +144,7 @@ impl Profiler {
 
 impl Observer for Profiler {
     /// Returns false, because the return values of tasks are not needed.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         false
     }
 

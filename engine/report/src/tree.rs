@@ -59,7 +59,7 @@ fn without_failure_keys(value: &Value) -> Value {
 
 impl Observer for Tree {
     /// Returns true, because the files contain the return values of tasks.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         true
     }
 

@@ -21,34 +21,31 @@ use crate::graph::Context;
 use crate::vars::HostScope;
 use futures::future::BoxFuture;
 use indexmap::IndexSet;
-use language::diagnostic::{Diagnostic, Result};
-use language::unstable::offline::{FileUse, locate_project_file, record_file, without_use};
+use language::diagnostic::{Cause, Diagnostic, Result};
+use language::offline::{FileUse, locate_project_file, record_file, without_use};
 use playbook::{Keywords, PlayItem, PlaybookImport, playbook_file};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub use maintenance::drift::DriftCoverageGaps;
-pub use maintenance::drift::PENDING_HANDLER;
-pub use maintenance::drift::UncheckedTask;
-pub use maintenance::drift::{UnknownDrift, UnknownDriftReason};
+pub use maintenance::drift::{DriftCoverageGaps, UncheckedTask, UnknownDrift, UnknownDriftReason};
+pub use maintenance::history::HostHistory;
 pub use maintenance::inject_drift::TaskInjection;
-pub use maintenance::ledgers::UserLedger;
-#[doc(hidden)]
 pub use maintenance::pending_handlers::StoredHandlers;
+pub use maintenance::projects::Adoptable;
+pub use maintenance::test_hosts::TestHosts;
+pub use maintenance::work_left::{WorkKind, WorkLeft};
 pub use plan::event::{Counts, UnfinishedHost};
+pub use run::allowed_hosts::AllowedHosts;
 pub use run::batch::prompts::{PromptFn, Prompts};
 pub use run::confirmation::StepConfirmation;
 pub use run::destroy::DestroyScope;
-pub use run::options::{CommandLine, PruneSettings, ReviewedPlan};
+pub use run::mode::Mode;
+pub use run::options::{CommandLine, PruneSettings, ReviewedPlan, RunOptions};
 pub use run::progress::{HostExit, Progress};
+pub use run::pruning::{PruneDecision, PruneSelection};
 pub use run::records::undo::{UndoScope, UndoTarget};
-pub use run::selection::TargetFilter;
-pub use run::{PlayListing, PlayOccurrence, Run};
-
-pub use crate::compat::apply_settings::*;
-
-#[doc(hidden)]
-pub use crate::compat::apply::*;
+pub use run::selection::{ROLE_TARGET, TargetFilter};
+pub use run::{PlayListing, PlayOccurrence, Run, RunParts, has_abandoned_wave, new_run};
 
 /// Playbooks are hardly ever imported more deeply than this, except in a cycle.
 const MAX_TOLERANT_DEPTH: usize = 3;
@@ -145,7 +142,6 @@ impl Run {
 
     /// Identifies the playbooks whose records this run uses. A playbook that cannot be read has no
     /// plays here: the commands that need its plays report that.
-    #[doc(hidden)]
     pub fn note_playbooks(&self, paths: &[PathBuf]) {
         let plays = paths.iter().flat_map(|path| self.load_plays(path, &[], 0)).flatten().collect();
         self.records.source.set_playbooks(self.options.project.as_deref(), paths, plays);
@@ -272,6 +268,7 @@ impl Run {
         }
         if !file.is_file() {
             let missing = Diagnostic::input(format!("playbook `{name}` does not exist"))
+                .caused_by(Cause::MissingFile)
                 .with_ansible_message(format!(
                     "Could not find or access '{}' on the Ansible Controller.",
                     file.display()

@@ -143,6 +143,7 @@ pub(crate) struct Origin {
     /// The index among the run's plays.
     pub(crate) play: usize,
     pub(crate) task: String,
+    pub(crate) role: Option<String>,
     pub(crate) module: String,
     /// `file:line`.
     pub(crate) place: String,

@@ -8,9 +8,6 @@ pub mod draw;
 pub mod scheduler;
 pub mod tags;
 
-#[doc(hidden)]
-pub use crate::compat::graph::*;
-
 pub use crate::vars::{Context, Section, SectionKind};
 use language::yaml::Node;
 use plan::event::TaskInfo;

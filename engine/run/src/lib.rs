@@ -1,6 +1,4 @@
 //! Runs playbooks: resolves variables, compiles plays into task graphs, and plans or applies them.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
@@ -8,11 +6,8 @@
 #![recursion_limit = "256"]
 
 pub mod apply;
-mod compat;
 pub mod declarations;
 pub mod explain;
 pub mod graph;
 pub mod rules;
-#[doc(hidden)]
-pub mod unstable;
 pub mod vars;

@@ -3,8 +3,7 @@
 //! They are read from the inventory alone and are never rendered, so that neither a playbook, `-e`
 //! nor a host's facts can lift a restriction.
 
-#[doc(hidden)]
-pub mod unstable;
+pub mod ineffective;
 
 use inventory::{Inventory, PlaybookVars, Var};
 use language::diagnostic::{Diagnostic, Result};
@@ -20,7 +19,6 @@ pub const REQUIRE_PLAN: &str = "engine_require_plan";
 
 /// The restrictions that the inventory places on one host.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct HostRules {
     /// True if only a saved or interactively confirmed plan may change the host.
     pub requires_plan: bool,

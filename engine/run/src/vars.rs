@@ -38,10 +38,8 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
 pub use task_results::TaskResults;
-pub use unknown::{UncertainNames, UncertainVariables};
-
-#[doc(hidden)]
-pub use crate::compat::vars::*;
+pub(crate) use unknown::UncertainNames;
+pub use unknown::UncertainVariables;
 
 /// All variables of a run.
 pub struct Fleet {
@@ -293,7 +291,7 @@ impl Fleet {
     }
 
     /// Returns a host's inventory variables, lowest precedence first.
-    pub fn inventory_layers(&self, host: &HostVariables) -> InventoryLayers {
+    pub(crate) fn inventory_layers(&self, host: &HostVariables) -> InventoryLayers {
         // Read this before the inventory, so that a concurrent change results in a new generation.
         let generation = self.generation.load(Ordering::Acquire);
         if let Some((_, cached)) = read(&host.layers)
@@ -358,15 +356,8 @@ impl Fleet {
         warnings
     }
 
-    /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached
-    /// values.
-    pub fn enter_playbook(&self, playbook_vars: PlaybookVars) {
-        *write(&self.playbook_vars) = Arc::new(playbook_vars);
-        self.invalidate_caches();
-    }
-
     /// Changes the inventory, and invalidates the values computed from it.
-    pub fn change_inventory<T>(&self, change: impl FnOnce(&mut Inventory) -> T) -> T {
+    pub(crate) fn change_inventory<T>(&self, change: impl FnOnce(&mut Inventory) -> T) -> T {
         let mut inventory = write(&self.inventory);
         let had_plugins = inventory.has_vars_plugins();
         let result = change(&mut inventory);
@@ -399,7 +390,7 @@ impl Fleet {
 
     /// Returns a version number for cache invalidation that grows whenever a variable of this name
     /// may have changed on any host.
-    pub fn variable_version(&self, name: &str) -> u64 {
+    pub(crate) fn variable_version(&self, name: &str) -> u64 {
         self.change_count.load(Ordering::Acquire)
             + lock(&self.assignment_counts).get(name).copied().unwrap_or_default()
     }
@@ -426,7 +417,7 @@ impl Fleet {
 
     /// Stores the facts that a host has reported, and warns about those that cannot become
     /// variables.
-    pub fn store_reported_facts(&self, host: &str, facts: &Map) {
+    pub(crate) fn store_reported_facts(&self, host: &str, facts: &Map) {
         self.warn_about_restricted_facts(facts, host);
         self.add_facts(host, facts);
     }
@@ -459,7 +450,7 @@ impl Fleet {
 
     /// Stores the variables that `include_vars` read for a host, merging dictionaries if
     /// `hash_behaviour` is `merge`.
-    pub fn add_included_vars(&self, host: &str, vars: IndexMap<String, Node>) {
+    pub(crate) fn add_included_vars(&self, host: &str, vars: IndexMap<String, Node>) {
         let host_variables = self.host_variables(host);
         let mut included = write(&host_variables.included);
         for (name, node) in vars {
@@ -475,7 +466,12 @@ impl Fleet {
 
     /// In a plan, records variables that a host may have. `origin` describes their origin as a
     /// clause: `which … may set`.
-    pub fn add_uncertain_variables(&self, host: &str, names: UncertainNames, origin: String) {
+    pub(crate) fn add_uncertain_variables(
+        &self,
+        host: &str,
+        names: UncertainNames,
+        origin: String,
+    ) {
         let variables = self.host_variables(host);
         if let UncertainNames::Set(name) = &names
             && let Some(value) = write(&variables.set).get_mut(name.as_str())

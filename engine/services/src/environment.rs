@@ -58,7 +58,7 @@ impl Environment {
     /// Converts a string to a path, expanding a leading `~/` with `HOME`.
     pub fn expand_path(&self, raw_path: &str) -> PathBuf {
         let home = |user: &str| self.get("HOME").filter(|_| user.is_empty()).map(Into::into);
-        protocol::unstable::expand_home_with(raw_path, home).as_ref().into()
+        protocol::home::expand_home_with(raw_path, home).as_ref().into()
     }
 
     /// Returns all variables as name and value, for a child process or a request's proxy settings.

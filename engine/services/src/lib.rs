@@ -5,14 +5,12 @@
 //! contact the services that it configures.
 
 mod clouds;
-mod compat;
 mod environment;
 mod failure;
 mod parallel;
 mod rest;
 mod retry;
 pub mod sops;
-#[doc(hidden)]
 pub mod test_support;
 pub mod vault;
 mod xml;
@@ -24,6 +22,3 @@ pub use failure::{Failure, Result};
 pub use parallel::map_parallel;
 pub use rest::{Api, next_page_path};
 pub use retry::{parse_json_body, send_idempotent};
-
-#[doc(hidden)]
-pub use crate::compat::*;

@@ -64,7 +64,8 @@ pub(crate) fn send_with_retries(
             Err(error) => {
                 let failure =
                     Failure::new(format!("no response from {display_url}")).note(error.to_string());
-                let code = error.is_host_not_found().then(|| HOST_NOT_FOUND_CODE.to_owned());
+                let code = matches!(error, http::HttpError::HostNotFound)
+                    .then(|| HOST_NOT_FOUND_CODE.to_owned());
                 return Err(Box::new(Failure { code, ..failure }));
             }
         };

@@ -6,8 +6,7 @@
 
 mod age;
 mod data_key;
-#[doc(hidden)]
-pub mod unstable;
+pub mod decrypted_file;
 
 use crate::{Environment, Failure, Result};
 use aes_gcm::aead::{Aead, KeyInit, Payload, consts::U32};
@@ -19,33 +18,12 @@ use protocol::byte_text;
 use protocol::value::{Map, Value};
 use ring::digest::{Context, SHA256, SHA512, digest};
 
-#[doc(hidden)]
-pub use crate::compat::sops::*;
-
 /// Returns a file's `sops` metadata section; `None` if it is not encrypted by SOPS.
 pub fn metadata(file: &Value) -> Option<&Value> {
     file.get("sops").filter(|data| data.get("mac").is_some() || data.get("lastmodified").is_some())
 }
 
-/// Decrypts a parsed SOPS file and verifies its MAC. Returns its data without the metadata, with
-/// the decrypted values marked secret.
-///
-/// # Errors
-/// No available key decrypts the file, or the file was modified without its key.
-pub fn decrypt_document(file: &Value, environment: &Environment) -> Result<Value> {
-    Ok(decrypt_documents(std::slice::from_ref(file), environment)?.pop().unwrap_or_default())
-}
-
-/// Decrypts all documents of a SOPS file, as [`decrypt_document`] does for one. They share one key
-/// and one MAC.
-///
-/// # Errors
-/// As [`decrypt_document`].
-pub fn decrypt_documents(documents: &[Value], environment: &Environment) -> Result<Vec<Value>> {
-    decrypt_with_key(documents, environment).map(|(decrypted, _)| decrypted)
-}
-
-/// Like [`decrypt_documents`], but also returns the data key.
+/// Decrypts documents and verifies their MAC. Also returns the data key.
 fn decrypt_with_key(
     documents: &[Value],
     environment: &Environment,

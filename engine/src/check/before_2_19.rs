@@ -1,9 +1,9 @@
 //! Finds variable uses whose meaning changed in ansible-core 2.19. Conditions are checked in
 //! `conditions`.
 
+use language::core_version::{OLDER_VERSION_HINT, is_before_2_19};
 use language::diagnostic::Diagnostic;
 use language::source::SourceLocation;
-use language::unstable::core_version::{OLDER_VERSION_HINT, is_before_2_19};
 use language::yaml::Node;
 use playbook::composed_templates::{
     DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_NOT_CONVERTED,

@@ -2,9 +2,9 @@
 
 use super::{Finding, Severity};
 use inventory::Inventory;
+use language::core_version::OLDER_VERSION_HINT;
 use language::diagnostic::Diagnostic;
 use language::template::{NonBooleanType, Templates};
-use language::unstable::core_version::OLDER_VERSION_HINT;
 use language::yaml::{Data, Node};
 use playbook::Vars;
 use std::collections::BTreeMap;

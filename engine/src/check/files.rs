@@ -62,7 +62,7 @@ impl Checker<'_> {
         let dirs = search_directories(task_scope, play_scope, file_use.search_subdir);
         let found = dirs
             .iter()
-            .map(|dir| language::unstable::offline::relocate(dir.join(name)))
+            .map(|dir| language::offline::relocate(dir.join(name)))
             .find(|path| path.exists());
         if found.is_none()
             && is_in_project(name, task_scope, play_scope)

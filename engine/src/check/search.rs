@@ -2,7 +2,7 @@
 
 use super::walk::{Checker, PlayScope, TaskScope};
 use language::diagnostic::Diagnostic;
-use language::unstable::offline::{self, Cause, CauseKind};
+use language::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
 use playbook::search;
 use std::path::{Path, PathBuf};

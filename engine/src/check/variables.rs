@@ -208,7 +208,7 @@ impl VariableUsage {
             .filter_map(|((kind, name), location)| {
                 let problem = missing_plugin_error(*kind, name)?.at(location);
                 let is_of_collection = name.contains('.')
-                    || language::unstable::offline::has_moved_to_collection(kind.as_str(), name);
+                    || language::collections::bundled::has_moved_to_collection(kind.as_str(), name);
                 let may_work_elsewhere =
                     is_of_collection || language::plugins::find(*kind, name, false).is_err();
                 Some(MissingPlugin { problem, may_work_elsewhere })

@@ -10,16 +10,16 @@ use super::search::{
 use super::variables::VariableUsage;
 use super::{Finding, Severity, is_role};
 use language::diagnostic::Diagnostic;
+use language::offline;
 use language::source::SourceLocation;
 use language::template::Templates;
-use language::unstable::offline;
 use language::yaml::Node;
 use playbook::walk::{self, Inclusion};
 use playbook::{
     Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, short_name,
 };
 use run::graph::check::{has_template, variable_syntax_error};
-use run::rules::unstable::variable_warnings;
+use run::rules::ineffective::variable_warnings;
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -382,7 +382,15 @@ impl<'a> Checker<'a> {
             });
             for name in task.name.iter().cloned().chain(topics) {
                 play_scope.has_dynamic_handlers |= has_template(&name);
-                play_scope.handlers.extend(name.as_str().map(str::to_owned));
+                let Some(name) = name.as_str() else { continue };
+                // `ROLE : NAME` refers to a handler of that role, by its full or its short name.
+                let roles = task_scope
+                    .role
+                    .iter()
+                    .flat_map(|role| [role.name.as_str(), playbook::short_name(&role.name)]);
+                play_scope
+                    .handlers
+                    .extend(roles.map(|role| format!("{role} : {name}")).chain([name.to_owned()]));
             }
             match short_name(&task.action.module) {
                 "import_tasks" => self.collect_imported_handler_names(task, task_scope, play_scope),
@@ -427,9 +435,7 @@ impl<'a> Checker<'a> {
             return;
         }
         for (name, location) in &play_scope.notified {
-            // `role : handler` refers to a handler in a role.
-            let short = name.rsplit_once(" : ").map_or(name.as_str(), |(_, short)| short);
-            if !play_scope.handlers.contains(name) && !play_scope.handlers.contains(short) {
+            if !play_scope.handlers.contains(name) {
                 let problem =
                     Diagnostic::input(format!("no handler is named `{name}` or listens to it"))
                         .at(location);

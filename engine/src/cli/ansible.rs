@@ -16,7 +16,7 @@ mod trailing_options;
 
 use super::setup::config::Config;
 use language::collections::installed::ansible_installation;
-use language::unstable::core_version;
+use language::core_version;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 

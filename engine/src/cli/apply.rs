@@ -20,11 +20,10 @@ use super::setup::options::{
 use super::setup::session::Session;
 use super::undo::UndoOnFailure;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_UNREACHABLE};
-use plan::annotations::Annotations;
 use plan::calls::HostCalls;
+use plan::document::PlanDocument;
 use plan::fingerprint::Fingerprinter;
 use plan::rules::ChangeClass;
-use plan::saved::Extras;
 use plan::unreported::Unreported;
 use report::plan::overview::Overview;
 use report::plan::text;
@@ -215,20 +214,20 @@ impl Apply {
             if !self.check {
                 session.enable_rechecks();
             }
-            let ((plan, unreported, annotations), run) =
-                run_plan(&session, &self.profile.only_if(self.check), |plan, extras| {
-                    let (plan, annotations) = self.check_rules(&session, plan, &extras)?;
-                    let condensed_plan = without_repeated_failures(&plan);
-                    let shown = condensed_plan.as_ref().unwrap_or(&plan);
-                    let overview = Overview::before_apply(shown, &extras, &annotations);
+            let (document, run) =
+                run_plan(&session, &self.profile.only_if(self.check), |mut document| {
+                    self.check_rules(&session, &mut document)?;
+                    let condensed_plan = without_repeated_failures(&document.plan);
+                    let shown = condensed_plan.as_ref().unwrap_or(&document.plan);
                     let style = Style::stdout(session.verbosity > 0 || self.diff);
-                    print(&text::render_overview(&overview, style));
-                    print(&text::render_verdicts(&annotations.verdicts, style.paint));
-                    Ok((plan, extras.unreported.unwrap_or_default(), annotations))
+                    print(&text::render_overview(&Overview::before_apply(shown, &document), style));
+                    print(&text::render_verdicts(&document.verdicts, style.paint));
+                    Ok(document)
                 })?;
-            if annotations.is_rejected() || run.is_rejected_by_rule() {
+            if document.is_rejected() || run.is_rejected_by_rule() {
                 return Ok(self.report_rejection());
             }
+            let PlanDocument { plan, unreported, calls, fail_on, .. } = document;
             let code = run_exit_code(&run);
             // Only an apply records the resources that a prune cannot decide.
             if self.check || !plan.totals().has_work() && !run.has_undecided_resources() {
@@ -258,10 +257,10 @@ impl Apply {
             }
             reviewed = Some(ApprovedPlan {
                 plan,
-                unreported: Some(unreported),
+                unreported: unreported.unwrap_or_default(),
                 approval: Approval::for_new_plan(should_confirm),
-                calls: annotations.calls,
-                fail_on: annotations.fail_on,
+                calls: calls.unwrap_or_default(),
+                fail_on,
             });
         } else if self.prune.to_settings().is_some() {
             prune_first::decide(&mut session)?;
@@ -291,22 +290,20 @@ impl Apply {
         outcome
     }
 
-    /// Checks a new plan against the rules and prints their verdicts. Returns the plan again.
+    /// Checks a new plan against the rules, and adds their verdicts to it.
     fn check_rules(
         &self,
         session: &Session,
-        plan: plan::Plan,
-        extras: &Extras,
-    ) -> Result<(plan::Plan, Annotations), Vec<Diagnostic>> {
+        document: &mut PlanDocument,
+    ) -> Result<(), Vec<Diagnostic>> {
         let mut command =
             saved::recorded_command(session, &self.hosts, &self.playbook, &self.connection, None)?;
         self.prune.save_to(&mut command);
         command.target = self.target.to_targets();
-        // With the key, a policy could guess secrets from their fingerprints.
-        let saved = saved::build_saved_plan(plan, command, "");
-        let mut annotations = rules::annotations_for(session, &saved.plan);
-        self.rules.check(session, &saved, extras, &mut annotations)?;
-        Ok((saved.plan, annotations))
+        // The key is left out, because a policy could guess secrets from their fingerprints with it.
+        document.command = command;
+        rules::annotate(session, document);
+        self.rules.check(session, document)
     }
 
     /// Reports that a rule has rejected the plan, and returns the exit code.
@@ -327,9 +324,9 @@ impl Apply {
     ) -> CommandResult {
         let reviewed = ApprovedPlan {
             plan,
-            unreported: Some(unreported),
+            unreported,
             approval: Approval::for_new_plan(!self.yes),
-            calls: None,
+            calls: session.take_calls().unwrap_or_default(),
             fail_on: Vec::new(),
         };
         self.apply_and_report(session, Some(reviewed), &[])
@@ -359,10 +356,8 @@ impl Apply {
 #[derive(Clone)]
 struct ApprovedPlan {
     plan: plan::Plan,
-    /// `None` if the plan does not list unreported actions.
-    unreported: Option<Vec<Unreported>>,
-    /// `None` if the plan does not record calls.
-    calls: Option<Vec<HostCalls>>,
+    unreported: Vec<Unreported>,
+    calls: Vec<HostCalls>,
     approval: Approval,
     /// `--fail-on`.
     fail_on: Vec<ChangeClass>,

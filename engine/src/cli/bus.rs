@@ -22,9 +22,6 @@ use transport::bus::{
 pub(super) struct Worker {
     #[command(flatten)]
     options: BusOptions,
-    /// Has no effect: each controller assigns sites, with `engine bus trust`
-    #[arg(long, value_name = "SITE", hide = true)]
-    site: Option<String>,
 }
 
 /// Options for connecting to the message bus.
@@ -92,7 +89,7 @@ enum BusCommand {
 
 impl Worker {
     pub(super) fn run(self) -> CommandResult {
-        run_worker(self.options, ServedHosts::Site(self.site))
+        run_worker(self.options, ServedHosts::OverSsh)
     }
 }
 
@@ -107,7 +104,7 @@ pub(super) fn run_worker(options: BusOptions, served_hosts: ServedHosts) -> Comm
         move || eprint(&format!("`{name}` waits for controllers\n"))
     };
     runtime()?
-        .block_on(serve(WorkerOptions { address, name, reach: served_hosts }, on_ready))
+        .block_on(serve(WorkerOptions { address, name, served_hosts: served_hosts }, on_ready))
         .map_err(|error| vec![*error])?;
     Ok(EXIT_DONE)
 }

@@ -28,7 +28,6 @@ mod workspace;
 use super::exit::CommandResult;
 use super::plan::{Format, OutputOptions};
 use super::rules::{EXIT_REJECTED, RuleOptions};
-use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
 pub(super) use checkout::Checkout;
 use clap::ValueEnum;
@@ -38,9 +37,8 @@ use host::ledger::Commit;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_PENDING, Kind};
 use language::vault::{PasswordSource, VaultPassword};
 use outcome::Outcome;
-use plan::annotations::{self, Annotations};
-use plan::saved::{Commits, Extras, PlanOptions, SavedPlan};
-use protocol::unstable::expand_home;
+use plan::document::{PlanDocument, PlanOptions};
+use protocol::home::expand_home;
 use report::plan::text::Style;
 pub(super) use request::EvaluationRequest;
 use run::declarations::Snapshot;
@@ -174,60 +172,50 @@ impl Diff {
             skip_tags: self.playbook.skip_tags.clone(),
             ..PlanOptions::default()
         };
-        let mut saved = SavedPlan {
-            format: FORMAT.into(),
-            ..saved::build_saved_plan(comparison.plan, command, "")
-        };
+        let mut document = PlanDocument::new(comparison.plan);
+        (document.format, document.command) = (FORMAT.into(), command);
         // `git status` may run filters, so the work tree is known to be dirty only if it differs from
         // its own commit.
         let commit = revisions.head().map(|id| {
             let is_dirty = !review.files.is_empty() && id == base.commit;
             Commit::new(id, is_dirty.then_some(true))
         });
-        let extras =
-            Extras { commits: Commits { commit, last_applied: Vec::new() }, ..Extras::default() };
-        let mut annotations = Annotations::default();
-        annotations.is_diff = true;
-        annotations.base = Some(base);
-        annotations.placeholder_hosts = project.placeholders;
-        annotations.role_platforms = project.role_platforms;
-        annotations.review = Some(review);
-        annotations.snapshot = snapshot.map(|snapshot| {
-            annotations::Snapshot::new(snapshot.recorded_at().to_owned(), snapshot.age_seconds())
+        document.commits.commit = commit;
+        document.is_diff = true;
+        document.base = Some(base);
+        document.placeholder_hosts = project.placeholders;
+        document.role_platforms = project.role_platforms;
+        document.review = Some(review);
+        document.snapshot = snapshot.map(|snapshot| {
+            plan::document::Snapshot::new(snapshot.recorded_at().to_owned(), snapshot.age_seconds())
         });
         let evaluated: HashSet<&str> =
-            saved.plan.hosts().into_iter().chain(saved.plan.delegates()).collect();
+            document.plan.hosts().into_iter().chain(document.plan.delegates()).collect();
         for (group, mut hosts) in project.groups {
             hosts.retain(|host| evaluated.contains(host.as_str()));
             if !hosts.is_empty() {
-                annotations.groups.insert(group, hosts);
+                document.groups.insert(group, hosts);
             }
         }
         let protection_of = |host: &str| {
             let found = project.protections.get(host).cloned().transpose();
             found.map(Option::unwrap_or_default).map_err(|why| vec![Diagnostic::input(why)])
         };
-        self.rules.check_with(protection_of, &saved, &extras, &mut annotations)?;
+        self.rules.check_with(protection_of, &mut document)?;
         // Rules judge only what needs no assumption.
-        assumed.into_iter().for_each(|found| found.add_to(&mut saved.plan, &mut annotations));
-        saved.totals = saved.plan.totals();
+        assumed.into_iter().for_each(|found| found.add_to(&mut document));
+        document.totals = document.plan.totals();
         // The other formats include the warnings.
         if self.show.is_text() {
-            for warning in &saved.plan.warnings {
+            for warning in &document.plan.warnings {
                 eprint(&Diagnostic::input(warning.clone()).render_warning(Paint::stderr().colour));
             }
         }
-        self.show.print(&saved, &extras, &annotations, self.diff, || None)?;
+        self.show.print(&document, self.diff, || None)?;
         let mut style = Style::stdout(self.diff);
         style.paint.colour = false;
         for (format, path) in &self.report {
-            let text = self.show.with_format(*format).render(
-                &saved,
-                &extras,
-                &annotations,
-                style,
-                || None,
-            )?;
+            let text = self.show.with_format(*format).render(&document, style, || None)?;
             write_report(path, revisions.root(), &text).map_err(|error| {
                 let summary = format!("cannot write the report `{}`", path.display());
                 vec![Diagnostic::new(Kind::System, summary).note(error.to_string())]
@@ -235,9 +223,9 @@ impl Diff {
         }
         Ok(if is_unusable {
             EXIT_INPUT
-        } else if annotations.is_rejected() {
+        } else if document.is_rejected() {
             EXIT_REJECTED
-        } else if saved.totals.failed > 0 || has_new_mistakes {
+        } else if document.totals.failed > 0 || has_new_mistakes {
             EXIT_FAILED
         } else if self.detailed_exitcode && has_differences {
             EXIT_PENDING

@@ -256,7 +256,7 @@ pub fn main() -> ExitCode {
             if log {
                 ::modules::agent::log::start();
             }
-            match seal.as_deref().map(::modules::agent::unstable::negotiate_encryption) {
+            match seal.as_deref().map(::modules::agent::negotiate_encryption) {
                 Some(Err(error)) => Err(vec![Diagnostic::new(Kind::System, error.to_string())]),
                 _ => return ::modules::agent::main(claim.as_deref()),
             }

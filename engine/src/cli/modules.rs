@@ -11,8 +11,7 @@ use implementation::Implementation;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use playbook::controller_actions::{Action, standalone_actions};
 use playbook::{action_arguments, controller_actions};
-use protocol::arguments::Argument;
-use protocol::unstable::Support;
+use protocol::arguments::{Argument, Support};
 use std::borrow::Cow;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -24,11 +23,8 @@ pub(super) struct Modules {
     /// Module to show; omit to list all modules
     #[arg(value_name = "MODULE")]
     name: Option<String>,
-    /// Shorthand for `--format json`
-    #[arg(long, hide = true)]
-    json: bool,
     /// Output format
-    #[arg(long, value_enum, default_value_t = Format::Text, conflicts_with = "json")]
+    #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
     /// Write one file per module to this directory, in the selected format
     #[arg(long, value_name = "DIR")]
@@ -122,7 +118,7 @@ impl Modules {
         // This applies the project's choice of modules, and its search paths.
         super::setup::config::Config::read();
         super::setup::config::warn_about_module_settings();
-        let format = if self.json { Format::Json } else { self.format };
+        let format = self.format;
         let selected = match &self.name {
             Some(name) => {
                 vec![BuiltinModule::named(name).ok_or_else(|| vec![unknown_module_error(name)])?]

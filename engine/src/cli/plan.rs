@@ -4,22 +4,20 @@ use super::diff::{EvaluationRequest, Revisions};
 use super::exit::CommandResult;
 use super::machines::{MachineScope, PendingMachineChanges};
 use super::rules::{self, EXIT_REJECTED, RuleOptions};
-use super::saved;
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlanningOptions, PlaybookOptions, ProfileOptions,
     PruneOptions, TargetOptions,
 };
 use super::setup::runtime::runtime;
 use super::setup::session::Session;
-use super::undo;
+use super::{saved, undo};
 use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE,
 };
 use plan::Recorder;
-use plan::annotations::Annotations;
+use plan::document::{Commits, PlanDocument};
 use plan::event::{Observer, Observers};
 use plan::hidden_values::HiddenValues;
-use plan::saved::{Commits, Extras, SavedPlan};
 use report::live::ProgressDisplay;
 use report::plan::overview::Overview;
 use report::plan::text::Style;
@@ -118,13 +116,11 @@ impl OutputOptions {
     /// `graph` renders the task graph for HTML output.
     pub(super) fn print(
         &self,
-        saved: &SavedPlan,
-        extras: &Extras,
-        annotations: &Annotations,
+        document: &PlanDocument,
         verbose: bool,
         graph: impl FnOnce() -> Option<String>,
     ) -> Result<(), Vec<Diagnostic>> {
-        print(&self.render(saved, extras, annotations, Style::stdout(verbose), graph)?);
+        print(&self.render(document, Style::stdout(verbose), graph)?);
         Ok(())
     }
 
@@ -135,28 +131,26 @@ impl OutputOptions {
     /// Returns what `print` prints, with `style` for the text format.
     pub(super) fn render(
         &self,
-        saved: &SavedPlan,
-        extras: &Extras,
-        annotations: &Annotations,
+        document: &PlanDocument,
         style: Style,
         graph: impl FnOnce() -> Option<String>,
     ) -> Result<String, Vec<Diagnostic>> {
-        let overview = Overview::new(saved, extras, annotations);
+        let overview = Overview::new(document);
         Ok(match self.format {
             Format::Text => {
-                let undo = annotations.undo.as_ref();
+                let undo = document.undo.as_ref();
                 undo.map(undo::format_heading).unwrap_or_default()
                     + &text::render_overview(&overview, style)
                     + &undo.map(undo::format_summary).unwrap_or_default()
-                    + &text::render_verdicts(&annotations.verdicts, style.paint)
+                    + &text::render_verdicts(&document.verdicts, style.paint)
             }
-            Format::Json => saved.try_to_json(extras, annotations)?,
+            Format::Json => document.to_json()?,
             Format::Junit => junit::render_overview(&overview),
             Format::Markdown => markdown::render_overview(&overview, self.max_bytes),
             Format::Html => {
-                let subtitle = format!("engine {}, {}", saved.program, saved.made);
+                let subtitle = format!("engine {}, {}", document.program, document.made);
                 let page = html::Page {
-                    plan: &saved.plan,
+                    plan: &document.plan,
                     about: subtitle,
                     graph: graph(),
                     timeline: None,
@@ -206,7 +200,7 @@ impl Plan {
         let grant_log = fingerprinter.is_none().then(|| session.log_grants());
         let recorder = (self.record.is_some() || revisions.is_some() || self.base_last_applied)
             .then(|| session.enable_snapshot_recording());
-        let ((plan, annotations), run) = run_plan(&session, &self.profile, |plan, mut extras| {
+        let (document, run) = run_plan(&session, &self.profile, |mut document| {
             let mut command = saved::recorded_command(
                 &session,
                 &self.hosts,
@@ -219,11 +213,10 @@ impl Plan {
             if self.out.is_some() {
                 saved::warn_about_external_files(&command);
             }
-            let mut saved = saved::build_saved_plan(plan, command, &key);
-            let grant_log = grant_log.filter(|_| saved.plan.totals().has_work());
-            let unsaved_grants = grant_log.map(|log| log.grants()).unwrap_or_default();
-            let mut annotations = rules::annotations_for(&session, &saved.plan);
-            annotations.unsaved_grants = unsaved_grants;
+            (document.command, document.key) = (command, key);
+            let grant_log = grant_log.filter(|_| document.plan.totals().has_work());
+            document.unsaved_grants = grant_log.map(|log| log.grants()).unwrap_or_default();
+            rules::annotate(&session, &mut document);
             let (inventory, _) = session.inventory_and_limit();
             let vault = &inventory.reading.vault;
             let snapshot = recorder.map(|recorder| recorder.finish(inventory, vault));
@@ -232,7 +225,7 @@ impl Plan {
                 eprint(&format!("Recorded {}.\n", escape::escape_single_line(&snapshot.summary())));
             }
             let revisions = if self.base_last_applied {
-                last_applied_revisions(&extras.commits).map_err(warn_drift_is_not_separated).ok()
+                last_applied_revisions(&document.commits).map_err(warn_drift_is_not_separated).ok()
             } else {
                 revisions
             };
@@ -246,45 +239,43 @@ impl Plan {
                 // The plan is valid without the comparison, and all its changes are still shown.
                 match revisions.compare(request, snapshot.as_ref(), super::diff::Purpose::Drift) {
                     Ok(outcome) => {
-                        outcome.comparison.mark_drift(&saved.plan, &mut annotations);
-                        annotations.base = Some(revisions.base());
+                        outcome.comparison.mark_drift(&mut document);
+                        document.base = Some(revisions.base());
                     }
                     Err(errors) => warn_drift_is_not_separated(errors),
                 }
             }
-            self.rules.check(&session, &saved, &extras, &mut annotations)?;
+            self.rules.check(&session, &mut document)?;
             let secrets = HiddenValues::collect();
             let unprinted = if self.show.is_text() { &secrets.for_terminal() } else { &secrets };
-            unprinted.hide_in_saved_plan(&mut saved, &mut extras, &mut annotations);
+            unprinted.hide_in_saved_plan(&mut document);
             let condensed_plan =
-                self.show.is_text().then(|| without_repeated_failures(&saved.plan));
-            let condensed_plan =
-                condensed_plan.flatten().map(|plan| SavedPlan { plan, ..saved.clone() });
+                self.show.is_text().then(|| without_repeated_failures(&document.plan)).flatten();
+            let condensed = condensed_plan.map(|plan| document.with_plan(plan));
             self.show.print(
-                condensed_plan.as_ref().unwrap_or(&saved),
-                &extras,
-                &annotations,
+                condensed.as_ref().unwrap_or(&document),
                 session.verbosity > 0 || self.diff,
                 || super::inspection::graph::svg_if_small(&session),
             )?;
             if let Some(path) = &self.out {
                 if self.show.is_text() {
-                    secrets.hide_in_saved_plan(&mut saved, &mut extras, &mut annotations);
+                    secrets.hide_in_saved_plan(&mut document);
                 }
-                saved.write_annotated(path, &extras, &annotations)?;
+                document.save(path)?;
             }
-            Ok((saved.plan, annotations))
+            Ok(document)
         })?;
+        let plan = &document.plan;
         let may_observe = !session.observes() && run.progress.has_observable_command();
-        if session.verbosity > 0 && may_observe && has_unknowns(&plan) {
+        if session.verbosity > 0 && may_observe && has_unknowns(plan) {
             eprint(OBSERVE_HINT);
         }
         if let Some(path) = &self.out {
-            eprint(&saved_message(path, &plan, &annotations));
+            eprint(&saved_message(path, &document));
         }
         let has_changes = plan.totals().has_work() || pending == PendingMachineChanges::WithoutBoot;
         Ok(match run_exit_code(&run) {
-            _ if annotations.is_rejected() => EXIT_REJECTED,
+            _ if document.is_rejected() => EXIT_REJECTED,
             EXIT_DONE if self.detailed_exitcode && has_changes => EXIT_PENDING,
             code => code,
         })
@@ -327,13 +318,14 @@ fn has_unknowns(plan: &plan::Plan) -> bool {
 }
 
 /// Describes what applying the newly saved plan would do.
-pub(super) fn saved_message(path: &Path, plan: &plan::Plan, annotations: &Annotations) -> String {
+pub(super) fn saved_message(path: &Path, document: &PlanDocument) -> String {
+    let plan = &document.plan;
     let command = format!(
         "`engine apply {}`",
         escape::escape_single_line(&quote(&path.display().to_string()))
     );
     let (totals, hosts) = (plan.totals(), plan.hosts().len());
-    if annotations.is_rejected() {
+    if document.is_rejected() {
         format!("Saved, but a rule rejected the plan: {command} refuses it.\n")
     } else if hosts == 0 {
         format!("Saved, but the plan has no hosts: {command} changes nothing.\n")
@@ -347,31 +339,21 @@ pub(super) fn saved_message(path: &Path, plan: &plan::Plan, annotations: &Annota
         format!(
             "Saved, but the plan is incomplete: {command} makes only the changes above, and skips the unreachable hosts.\n"
         )
-    } else if annotations.allowance().is_some() {
+    } else if document.allowance().is_some() {
         format!("Saved: {command} does no more than this.\n")
     } else {
         format!("Saved: {command} does exactly this.\n")
     }
 }
 
-/// Plans the session's playbooks without changing any host, passes the plan and its metadata to
+/// Plans the session's playbooks without changing any host, passes the plan to
 /// `show`, and prints any failures. Returns the result of `show` and the run.
 pub(super) fn run_plan<T>(
     session: &Session,
     profile: &ProfileOptions,
-    show: impl FnOnce(plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
+    show: impl FnOnce(PlanDocument) -> Result<T, Vec<Diagnostic>>,
 ) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
-    run_plan_with(Recorder::default(), session, profile, show)
-}
-
-/// Like [`run_plan`], with the given recorder.
-pub(super) fn run_plan_with<T>(
-    recorder: Recorder,
-    session: &Session,
-    profile: &ProfileOptions,
-    show: impl FnOnce(plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
-) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
-    let recorder = Arc::new(recorder);
+    let recorder = Arc::new(Recorder::default());
     let progress = Arc::new(ProgressDisplay::new(session.verbosity, true));
     let profiler = profile.profiler(session.opened_at);
     let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];
@@ -399,14 +381,9 @@ pub(super) fn run_plan_with<T>(
     progress.flush_pending_lines();
     let commits = Commits { commit: run.commit.get(), last_applied: run.last_commits() };
     let show_result = outcome.and_then(|()| {
-        show(
-            plan,
-            Extras {
-                unreported: Some(recorder.take_unreported()),
-                is_fully_applied: false,
-                commits,
-            },
-        )
+        let mut document = PlanDocument::new(plan);
+        (document.unreported, document.commits) = (Some(recorder.take_unreported()), commits);
+        show(document)
     });
     eprint(&progress.failure_report());
     profile.print_profile(profiler.as_deref(), &run)?;

@@ -7,11 +7,9 @@ use super::setup::session::Session;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use inventory::{Inventory, PlaybookVars};
 use language::diagnostic::Diagnostic;
-use plan::Plan;
-use plan::annotations::Annotations;
+use plan::document::PlanDocument;
 use plan::review::Review;
 use plan::rules::{ChangeClass, check_class, check_protection};
-use plan::saved::{Extras, SavedPlan};
 use protocol::protection::Protection;
 use run::apply::Run;
 use run::rules::{HostRules, PROTECT, REQUIRE_PLAN};
@@ -50,51 +48,47 @@ impl RuleOptions {
         self.fail_on.is_empty() && self.policy.is_empty()
     }
 
-    /// Checks a plan, and adds the verdicts to `annotations`. Contacts no host.
+    /// Checks a plan, and adds the verdicts to it. Contacts no host.
     ///
     /// # Errors
     /// Fails if the inventory's rules cannot be read.
     pub(super) fn check(
         &self,
         session: &Session,
-        saved: &SavedPlan,
-        extras: &Extras,
-        annotations: &mut Annotations,
+        document: &mut PlanDocument,
     ) -> Result<(), Vec<Diagnostic>> {
         let mut rules = InventoryRules::for_session(session);
         let protection_of =
             |host: &str| rules.for_host(host).map(|host_rules| host_rules.protection);
-        self.check_with(protection_of, saved, extras, annotations)
+        self.check_with(protection_of, document)
     }
 
     /// Like `check`, with each host's protected resources taken from `protection_of`.
     pub(super) fn check_with(
         &self,
         protection_of: impl FnMut(&str) -> Result<Protection, Vec<Diagnostic>>,
-        saved: &SavedPlan,
-        extras: &Extras,
-        annotations: &mut Annotations,
+        document: &mut PlanDocument,
     ) -> Result<(), Vec<Diagnostic>> {
-        let verdict = check_protection(&saved.plan, PROTECT, protection_of)?;
-        annotations.verdicts.extend((!verdict.passed).then_some(verdict));
-        let unreported = extras.unreported.as_deref().unwrap_or_default();
+        let verdict = check_protection(&document.plan, PROTECT, protection_of)?;
+        document.verdicts.extend((!verdict.passed).then_some(verdict));
+
         for class in &self.fail_on {
-            if !annotations.fail_on.contains(class) {
-                annotations.fail_on.push(*class);
-                let mut verdict = check_class(&saved.plan, unreported, *class);
-                let review = annotations.review.iter().filter(|_| *class == ChangeClass::Unknown);
+            if !document.fail_on.contains(class) {
+                document.fail_on.push(*class);
+                let mut verdict = check_class(&document.plan, document.unreported(), *class);
+                let review = document.review.iter().filter(|_| *class == ChangeClass::Unknown);
                 for file in review.flat_map(Review::unevaluated_files) {
                     verdict.passed = false;
                     verdict
                         .messages
                         .push(format!("{} may have effects that are not shown", file.path));
                 }
-                annotations.verdicts.push(verdict);
+                document.verdicts.push(verdict);
             }
         }
         if !self.policy.is_empty() {
-            let json = saved.try_to_json(extras, annotations)?;
-            annotations.verdicts.extend(self.policy.iter().map(|line| policy::run(line, &json)));
+            let json = document.to_json()?;
+            document.verdicts.extend(self.policy.iter().map(|line| policy::run(line, &json)));
         }
         Ok(())
     }
@@ -199,31 +193,28 @@ pub(super) fn destructive_test_violation(host: &str, rules: &HostRules) -> Optio
     })
 }
 
-/// Returns the annotations that every plan has: the groups of its hosts.
-pub(super) fn annotations_for(session: &Session, plan: &Plan) -> Annotations {
+/// Adds to a new plan what its session knows: its calls, its settings and the groups of its hosts.
+pub(super) fn annotate(session: &Session, document: &mut PlanDocument) {
+    let plan = &document.plan;
     let (inventory, _) = session.inventory_and_limit();
     let planned: HashSet<&str> = plan.hosts().into_iter().chain(plan.delegates()).collect();
-    let mut annotations = Annotations::default();
-    annotations.names_delegates = true;
-    annotations.uses_footprints = true;
-    annotations.prune_only.clone_from(&session.prune_selection().only);
-    annotations.prune_except.clone_from(&session.prune_selection().except);
-    annotations.is_observed = session.observes();
-    annotations.ansible_core = language::unstable::core_version::description();
-    annotations.calls = session.take_calls();
-    annotations.causes = session.take_causes(plan);
+    document.prune_only.clone_from(&session.prune_selection().only);
+    document.prune_except.clone_from(&session.prune_selection().except);
+    document.is_observed = session.observes();
+    document.ansible_core = language::core_version::description();
+    document.calls = session.take_calls();
+    document.causes = session.take_causes(plan);
     let groups =
         inventory.groups.keys().map(|name| (name.clone(), inventory.hosts_of(name))).collect();
     if let Some(throttled) = session.throttled_tasks() {
-        annotations.simultaneous_restarts = plan::restarts::find(plan, &groups, &throttled);
+        document.simultaneous_restarts = plan::restarts::find(plan, &groups, &throttled);
     }
     for (group, mut hosts) in groups.into_iter().filter(|(group, _)| group != "all") {
         hosts.retain(|host| planned.contains(host.as_str()));
         if !hosts.is_empty() {
-            annotations.groups.insert(group, hosts);
+            document.groups.insert(group, hosts);
         }
     }
-    annotations
 }
 
 /// Passes on the outcome of a run, unless a rule has refused the run. Its errors are then printed

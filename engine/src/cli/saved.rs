@@ -2,7 +2,7 @@
 //! applied.
 
 use super::exit::CommandResult;
-use super::plan::{OutputOptions, run_plan_with};
+use super::plan::{OutputOptions, run_plan};
 use super::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions,
     VaultOptions,
@@ -13,17 +13,13 @@ use super::undo;
 use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;
-use language::files::{checkout, inputs};
-use language::unstable::pinned;
+use language::files::{checkout, inputs, pinned};
 use language::vault::Vault;
-use plan::Recorder;
-use plan::annotations::{Annotations, UndoSummary};
 use plan::calls::CallIndex;
-use plan::compare::{Comparison, Deviation};
-use plan::document::PlanDocument;
+use plan::compare::{Comparison, Deviation, missing_permissions};
+use plan::document::{ExtraVarsSource, PlanDocument, PlanOptions, UndoSummary};
 use plan::fingerprint::Fingerprinter;
 use plan::hidden_values::{HiddenValues, Source};
-use plan::saved::{ExtraVarsSource, Extras, FORMAT, PlanOptions, SavedPlan, VERSION};
 use plan::staleness;
 use report::live::ProgressDisplay;
 use run::apply::UndoScope;
@@ -47,11 +43,11 @@ pub(super) struct Show {
 
 impl Show {
     pub(super) fn run(&self) -> CommandResult {
-        let mut document = PlanDocument::read(&self.path)?;
+        let mut document = PlanDocument::load(&self.path)?;
         if document.is_edited() {
             // Add the warning to the plan itself, so that it appears even if only stdout is kept,
             // as in a pull request comment.
-            document.saved.plan.warnings.insert(0, EDITED_MESSAGE.into());
+            document.plan.warnings.insert(0, EDITED_MESSAGE.into());
             let warning = Diagnostic::new(
                 Kind::Stale,
                 format!("the plan `{}` {EDITED_MESSAGE}", self.path.display()),
@@ -62,8 +58,7 @@ impl Show {
                 false => eprint(&warning.render_warning(Paint::stderr().colour)),
             }
         }
-        let PlanDocument { saved, extras, annotations } = &document;
-        self.show.print(saved, extras, annotations, self.verbose, || None)?;
+        self.show.print(&document, self.verbose, || None)?;
         Ok(EXIT_DONE)
     }
 }
@@ -93,24 +88,6 @@ pub(super) fn random_key() -> Result<String, Vec<Diagnostic>> {
 /// Returns the path of the root of this clone of the project.
 fn checkout_root() -> String {
     checkout::root().display().to_string()
-}
-
-/// Wraps a plan for saving, with its command line, its key and the inputs read so far.
-pub(super) fn build_saved_plan(plan: plan::Plan, command: PlanOptions, key: &str) -> SavedPlan {
-    SavedPlan {
-        format: FORMAT.into(),
-        version: VERSION,
-        program: env!("CARGO_PKG_VERSION").into(),
-        made: plan::saved::now(),
-        applied: None,
-        applied_by: None,
-        key: key.into(),
-        command,
-        inputs: inputs::recorded_digests(),
-        totals: plan.totals(),
-        plan,
-        digest: None,
-    }
 }
 
 /// Returns the parts of the command line that a saved plan records.
@@ -206,12 +183,12 @@ fn record_extra_vars(
 
 /// A saved plan that has been validated and is ready to apply.
 pub(super) struct ValidatedPlan {
-    pub(super) saved: SavedPlan,
-    pub(super) extras: Extras,
-    /// The plan, adapted to this clone.
+    /// The plan as its file has it.
+    pub(super) saved: PlanDocument,
+    /// The plan with the values that its file hides.
+    pub(super) revealed: PlanDocument,
+    /// The changes of `revealed`, adapted to this clone.
     pub(super) plan: plan::Plan,
-    /// The values that `saved` and `extras` hide.
-    pub(super) hidden_values: HiddenValues,
     pub(super) session: Session,
     /// Hosts whose state no longer matches the reviewed plan.
     pub(super) stale_hosts: Vec<String>,
@@ -223,7 +200,7 @@ pub(super) struct ValidatedPlan {
 
 /// Reads a saved plan that is to be applied.
 pub(super) fn read_unedited(path: &Path) -> Result<PlanDocument, Vec<Diagnostic>> {
-    let document = PlanDocument::read(path)?;
+    let document = PlanDocument::load(path)?;
     if document.is_edited() {
         let summary = format!("the plan `{}` was changed after it was made", path.display());
         let error = Diagnostic::new(Kind::Stale, summary)
@@ -238,7 +215,7 @@ pub(super) fn read_unedited(path: &Path) -> Result<PlanDocument, Vec<Diagnostic>
 /// host has become unreachable.
 pub(super) fn validate(
     path: &Path,
-    PlanDocument { saved, extras, mut annotations }: PlanDocument,
+    saved: PlanDocument,
     resumes: bool,
     needs_all_hosts: bool,
     hosts: &InventoryOptions,
@@ -253,8 +230,6 @@ pub(super) fn validate(
         .map_err(|error| vec![stale_error("is damaged").note(error.to_string())])?;
     let key = format!("{} {content}", saved.key);
     let reviewed = run::apply::ReviewedPlan { path: path.to_owned(), key };
-    let recorder = Recorder::comparable_with(&annotations);
-    let saved_undo = annotations.undo.take();
     enter_plan_directory(path, &saved.command);
     let fingerprinter = Arc::new(
         Fingerprinter::new(saved.key.as_str())
@@ -263,14 +238,14 @@ pub(super) fn validate(
     let open_session = || {
         let (hosts, playbook, connection) =
             restore_options(&saved.command, hosts, playbook, connection, &fingerprinter)?;
-        if saved_undo.is_some() && playbook.playbooks.is_empty() {
+        if saved.undo.is_some() && playbook.playbooks.is_empty() {
             Session::for_project(&hosts, &playbook, &connection)
         } else {
             Session::open(&hosts, &playbook, &connection, true)
         }
     };
     if let Some(applied_at) = saved.applied.as_ref().filter(|_| !resumes) {
-        if extras.is_fully_applied {
+        if saved.is_fully_applied {
             // Only the hosts know whether it has been undone since.
             let run = open_session()?.new_run(false, Arc::new(ProgressDisplay::new(0, true)))?;
             runtime()?.block_on(async {
@@ -283,7 +258,7 @@ pub(super) fn validate(
         return Err(vec![reviewed.already_applied_error(
             applied_at,
             saved.applied_by.as_deref().unwrap_or_default(),
-            extras.is_fully_applied,
+            saved.is_fully_applied,
         )]);
     }
     let changed_inputs = saved.stale_inputs();
@@ -303,17 +278,15 @@ pub(super) fn validate(
     let has_new_sensitive_variables =
         playbook.sensitive.iter().any(|name| !saved.command.sensitive.contains(name));
     let mut session = open_session()?;
-    require_same_core_version(path, annotations.ansible_core.as_deref())?;
-    let scope = saved_undo.map(|saved| undo::restore_scope(&mut session, &saved)).transpose()?;
+    require_same_core_version(path, saved.ansible_core.as_deref())?;
+    let scope =
+        saved.undo.as_ref().map(|undo| undo::restore_scope(&mut session, undo)).transpose()?;
     // The new plan is only compared, so it need not record what tasks would be allowed.
     let is_strict = session.is_strict();
     session.set_strict(true);
     session.set_fingerprinter(fingerprinter);
     session.set_strict(is_strict);
-    if annotations.calls.is_none() {
-        session.discard_call_log();
-    }
-    session.set_observes(annotations.is_observed);
+    session.set_observes(saved.is_observed);
     session.enable_rechecks();
     if resumes {
         session.enable_resume();
@@ -321,19 +294,11 @@ pub(super) fn validate(
     }
     session.set_targets(&saved.command.target)?;
     session.set_prune(PruneOptions::from_saved(&saved.command).to_settings())?;
-    session.set_prune_selection(run::unstable::PruneSelection {
-        only: annotations.prune_only.clone(),
-        except: annotations.prune_except.clone(),
+    session.set_prune_selection(run::apply::PruneSelection {
+        only: saved.prune_only.clone(),
+        except: saved.prune_except.clone(),
     });
-    // Every release that prunes within plays also names delegates.
-    if !annotations.names_delegates {
-        session.prune_after_plays();
-    }
-    if !annotations.uses_footprints {
-        session.list_as_released();
-    }
-    let (mut plan, run) =
-        run_plan_with(recorder, &session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+    let (mut current, run) = run_plan(&session, &ProfileOptions::default(), Ok)?;
     session.set_prune_decision(run.take_prune_decision());
     let new_inputs = saved.new_inputs(&inputs::recorded_digests());
     if !new_inputs.is_empty() {
@@ -342,22 +307,19 @@ pub(super) fn validate(
             .fold(stale_error("is stale: it now has additional inputs"), Diagnostic::note);
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
-    let hidden_values = find_hidden_values(&saved, &annotations);
-    hidden_values.reveal_calls(&mut annotations.calls);
+    let hidden_values = find_hidden_values(&saved);
+    let revealed = hidden_values.reveal(&saved);
     // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
     // fingerprints still are.
-    hidden_values.hide_replaced_values(&mut plan);
-    let mut saved_plan = hidden_values.reveal(&saved, &extras).0.relocated_to_clone(&plan);
-    if !annotations.names_delegates {
-        saved_plan.clear_delegates();
-        plan.clear_delegates();
-    }
+    hidden_values.hide_replaced_values(&mut current.plan);
+    let plan = &current.plan;
+    let saved_plan = revealed.relocated_to_clone(plan);
     let became_unreachable = |host: &&str| {
-        staleness::is_unreachable(&plan, host) && !staleness::is_unreachable(&saved_plan, host)
+        staleness::is_unreachable(plan, host) && !staleness::is_unreachable(&saved_plan, host)
     };
     if needs_all_hosts && let Some(host) = saved_plan.hosts().into_iter().find(became_unreachable) {
         let unreachable_reason =
-            staleness::host_mismatch_reason(&saved_plan, &plan, host, true).unwrap_or_default();
+            staleness::host_mismatch_reason(&saved_plan, plan, host, true).unwrap_or_default();
         let error = Diagnostic::new(Kind::Unreachable, format!("{host} {unreachable_reason}"));
         return Err(vec![error.note("nothing was changed; the plan can be applied later")]);
     }
@@ -365,21 +327,13 @@ pub(super) fn validate(
     let all_hosts: indexmap::IndexSet<&str> =
         saved_hosts.iter().copied().chain(plan.hosts()).collect();
     let mut stale_hosts = Vec::new();
-    let comparison = Comparison {
-        resumes,
-        compares_text: !has_new_sensitive_variables,
-        is_legacy: extras.unreported.is_none(),
-    };
-    let saved_calls = annotations.calls.map(CallIndex::new);
+    let comparison = Comparison { resumes, compares_text: !has_new_sensitive_variables };
+    let saved_calls = CallIndex::new(revealed.calls.clone().unwrap_or_default());
     let new_calls = CallIndex::new(session.take_calls().unwrap_or_default());
     let find_deviations = |host| {
-        let saved = (&saved_plan, saved_calls.as_ref());
-        comparison.deviations_with_calls(
-            saved,
-            (&plan, &new_calls),
-            host,
-            annotations.uses_footprints,
-        )
+        let deviations =
+            comparison.deviations((&saved_plan, &saved_calls), (plan, &new_calls), host);
+        if deviations.is_empty() { missing_permissions(&saved, &current, host) } else { deviations }
     };
     // The apply reports these hosts as it does without a plan, and `--resume` continues on them.
     let (unreachable_hosts, all_hosts): (Vec<&str>, Vec<&str>) = all_hosts
@@ -401,7 +355,7 @@ pub(super) fn validate(
         })?;
     }
     for (host, deviations) in deviations_by_host {
-        match staleness::host_mismatch_reason(&saved_plan, &plan, host, session.has_host(host)) {
+        match staleness::host_mismatch_reason(&saved_plan, plan, host, session.has_host(host)) {
             Some(reason) => {
                 print_deviations(host, &[], &format!("{reason}; nothing is changed there"))
             }
@@ -412,7 +366,7 @@ pub(super) fn validate(
             ),
         }
         // An interrupted apply may have left the host halfway through its update.
-        if saved_hosts.contains(host) && (resumes || staleness::is_unhealthy(&plan, host)) {
+        if saved_hosts.contains(host) && (resumes || staleness::is_unhealthy(plan, host)) {
             session.add_unhealthy_host(host);
         }
         stale_hosts.push(host.to_string());
@@ -424,9 +378,8 @@ pub(super) fn validate(
         stale_hosts,
         unreachable_count,
         plan: saved_plan,
-        hidden_values,
         saved,
-        extras,
+        revealed,
         undo,
     })
 }
@@ -455,8 +408,8 @@ pub(super) fn confirm_with_unchanged_inputs(
 }
 
 /// Finds the values that a plan hides, and warns about those that have changed.
-fn find_hidden_values(saved: &SavedPlan, annotations: &Annotations) -> HiddenValues {
-    let (values, changed) = HiddenValues::of_saved_plan(saved, annotations);
+fn find_hidden_values(saved: &PlanDocument) -> HiddenValues {
+    let (values, changed) = HiddenValues::of_saved_plan(saved);
     for source in changed {
         let summary = match source {
             Source::Variable(name) => {
@@ -471,7 +424,7 @@ fn find_hidden_values(saved: &SavedPlan, annotations: &Annotations) -> HiddenVal
 
 /// Fails unless templates follow the same rules as when the plan was made.
 fn require_same_core_version(path: &Path, planned: Option<&str>) -> Result<(), Vec<Diagnostic>> {
-    let current = language::unstable::core_version::description();
+    let current = language::core_version::description();
     if planned == current.as_deref() {
         return Ok(());
     }
@@ -487,18 +440,13 @@ fn require_same_core_version(path: &Path, planned: Option<&str>) -> Result<(), V
 }
 
 /// Writes a plan back to its file, unless the file has been removed or now contains another plan.
-pub(super) fn update_plan_file(
-    path: &Path,
-    saved: &SavedPlan,
-    extras: &Extras,
-    annotations: &Annotations,
-) -> Result<(), Vec<Diagnostic>> {
+pub(super) fn update_plan_file(path: &Path, saved: &PlanDocument) -> Result<(), Vec<Diagnostic>> {
     let path = checkout::resolve_cli_path(path);
-    if !SavedPlan::read(&path).is_ok_and(|current| current.key == saved.key) {
+    if !PlanDocument::load(&path).is_ok_and(|current| current.key == saved.key) {
         tracing::debug!(path = %path.display(), "the plan file was replaced, and is left as it is");
         return Ok(());
     }
-    saved.write_annotated(&path, extras, annotations).map_err(|e| vec![*e])
+    saved.save(&path).map_err(|e| vec![*e])
 }
 
 /// If the only error is that the plan was already applied, prints "Nothing to do" and returns exit

@@ -283,7 +283,7 @@ fn summarize(plan: &Plan) -> String {
 }
 
 fn check_empty_plan(session: &Session) -> Result<StepResult, Vec<Diagnostic>> {
-    let (plan, run) = run_plan(session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+    let (plan, run) = run_plan(session, &ProfileOptions::default(), |document| Ok(document.plan))?;
     let is_empty = run_exit_code(&run) == EXIT_DONE && !plan.totals().has_work();
     Ok(if is_empty { Ok(String::new()) } else { Err(text::render(&plan, Paint::stdout())) })
 }

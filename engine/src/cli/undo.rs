@@ -9,11 +9,9 @@ use super::saved;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::session::{DEFAULT_LOCK_TIMEOUT_SECONDS, Session};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INTERRUPTED, EXIT_PENDING};
-use plan::Plan;
-use plan::annotations::UndoSummary;
+use plan::document::{PlanDocument, UndoSummary};
 use plan::fingerprint::Fingerprinter;
 use plan::hidden_values::HiddenValues;
-use plan::saved::Extras;
 use report::plan::text::{self, Style};
 use run::apply::{HostExit, Run, UndoScope as Scope, UndoTarget};
 use std::path::PathBuf;
@@ -91,8 +89,7 @@ pub(super) enum UndoOnFailure {
 
 /// The plan of an undo, which has been printed.
 struct UndoPlan {
-    plan: Plan,
-    extras: Extras,
+    document: PlanDocument,
     summary: UndoSummary,
     exit_code: u8,
 }
@@ -130,8 +127,7 @@ impl Undo {
         if let Some(path) = &self.out {
             let (key, fingerprinter) = saved::new_fingerprinter()?;
             session.set_fingerprinter(fingerprinter.clone());
-            let UndoPlan { mut plan, mut extras, summary, exit_code } =
-                plan_and_print(&session, &scope)?;
+            let UndoPlan { mut document, summary, exit_code } = plan_and_print(&session, &scope)?;
             let (hosts, connection) = (&self.hosts, &self.connection);
             let command = saved::recorded_command(
                 &session,
@@ -142,13 +138,12 @@ impl Undo {
             )?;
             saved::warn_about_external_files(&command);
             // Every format of `engine show` has the warnings.
-            plan.warnings.extend(summary.warnings());
-            let mut saved = saved::build_saved_plan(plan, command, &key);
-            let mut annotations = rules::annotations_for(&session, &saved.plan);
-            annotations.undo = Some(summary);
-            HiddenValues::collect().hide_in_saved_plan(&mut saved, &mut extras, &mut annotations);
-            saved.write_annotated(path, &extras, &annotations)?;
-            eprint(&saved_message(path, &saved.plan, &Default::default()));
+            document.plan.warnings.extend(summary.warnings());
+            (document.command, document.key, document.undo) = (command, key, Some(summary));
+            rules::annotate(&session, &mut document);
+            HiddenValues::collect().hide_in_saved_plan(&mut document);
+            document.save(path)?;
+            eprint(&saved_message(path, &document));
             return Ok(exit_code);
         }
         session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
@@ -156,7 +151,7 @@ impl Undo {
         if self.check {
             return Ok(undo_plan.exit_code);
         }
-        if !undo_plan.plan.totals().has_work() {
+        if !undo_plan.document.plan.totals().has_work() {
             return Ok(exit_code(undo_plan.exit_code, &undo_plan.summary));
         }
         if undo_plan.exit_code == EXIT_FAILED {
@@ -171,7 +166,10 @@ impl Undo {
         }
         let (hosts, connection) = (self.hosts.clone(), self.connection.clone());
         let apply = Apply::for_playbooks(PlaybookOptions::default(), hosts, connection, self.yes);
-        report_partial_undo(&scope, apply.apply_shown_plan(&session, undo_plan.plan, Vec::new()))
+        report_partial_undo(
+            &scope,
+            apply.apply_shown_plan(&session, undo_plan.document.plan, Vec::new()),
+        )
     }
 
     /// Returns true unless `--check` or `--out` makes this only a plan.
@@ -197,7 +195,7 @@ impl Undo {
         } else {
             "Undo these changes, although the undo will be partial?"
         };
-        confirm_plan(question, &undo_plan.plan, &[])
+        confirm_plan(question, &undo_plan.document.plan, &[])
     }
 }
 
@@ -219,27 +217,27 @@ pub(super) fn restore_scope(
 
 /// Plans an undo, and prints the plan and the changes that cannot be reverted.
 fn plan_and_print(session: &Session, scope: &Scope) -> Result<UndoPlan, Vec<Diagnostic>> {
-    let ((plan, extras, summary), run) =
-        run_plan(session, &ProfileOptions::default(), |plan, extras| {
-            let mut summary = scope.take_summary();
-            summary.project = session.project().map(str::to_owned);
-            print(&format_heading(&summary));
-            for note in scope.take_notes() {
-                print(&wrap::for_stdout(&format!("{}\n\n", escape::escape_single_line(&note))));
-            }
-            if plan.totals().has_work() || plan.totals().failed + plan.totals().unreachable > 0 {
-                let condensed_plan = without_repeated_failures(&plan);
-                let style = Style::stdout(session.verbosity > 0);
-                print(&text::render_with_style(condensed_plan.as_ref().unwrap_or(&plan), style));
-            } else if summary.unrestored.is_empty() {
-                print("Nothing to undo.\n");
-            } else {
-                print("Nothing more can be undone.\n");
-            }
-            print(&format_summary(&summary));
-            Ok((plan, extras, summary))
-        })?;
-    Ok(UndoPlan { plan, extras, summary, exit_code: run_exit_code(&run) })
+    let ((document, summary), run) = run_plan(session, &ProfileOptions::default(), |document| {
+        let plan = &document.plan;
+        let mut summary = scope.take_summary();
+        summary.project = session.project().map(str::to_owned);
+        print(&format_heading(&summary));
+        for note in scope.take_notes() {
+            print(&wrap::for_stdout(&format!("{}\n\n", escape::escape_single_line(&note))));
+        }
+        if plan.totals().has_work() || plan.totals().failed + plan.totals().unreachable > 0 {
+            let condensed_plan = without_repeated_failures(plan);
+            let style = Style::stdout(session.verbosity > 0);
+            print(&text::render_with_style(condensed_plan.as_ref().unwrap_or(plan), style));
+        } else if summary.unrestored.is_empty() {
+            print("Nothing to undo.\n");
+        } else {
+            print("Nothing more can be undone.\n");
+        }
+        print(&format_summary(&summary));
+        Ok((document, summary))
+    })?;
+    Ok(UndoPlan { document, summary, exit_code: run_exit_code(&run) })
 }
 
 /// Returns the line that names the runs to revert, or an empty string.
@@ -309,13 +307,13 @@ impl UndoOnFailure {
         let outcome = saved::random_key().and_then(|key| {
             session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(key)));
             let undo_plan = plan_and_print(&session, &scope)?;
-            if !undo_plan.plan.totals().has_work() {
+            if !undo_plan.document.plan.totals().has_work() {
                 return Ok(undo_plan.exit_code);
             }
             let apply = apply.for_undo();
             report_partial_undo(
                 &scope,
-                apply.apply_shown_plan(&session, undo_plan.plan, Vec::new()),
+                apply.apply_shown_plan(&session, undo_plan.document.plan, Vec::new()),
             )
         });
         if let Err(errors) = outcome {

@@ -83,7 +83,7 @@ impl EncryptOptions {
         let id = self.encrypt_vault_id.clone().or_else(configured);
         if vault.passwords().is_empty() {
             let id = id.unwrap_or_else(|| DEFAULT_ID.to_owned());
-            return Ok(VaultPassword { id, password: new_password()? });
+            return Ok(VaultPassword { id, password: new_password()?, source: None });
         }
         Ok(select_secret(&vault, id.as_deref())?.clone())
     }

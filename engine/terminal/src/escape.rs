@@ -1,16 +1,11 @@
 //! Escapes text for safe display in each report format.
 
-pub use language::printable::markup::escape_html;
-pub use language::printable::markup::escape_xml;
-pub use language::printable::markup::markdown;
+pub use language::printable::markup::{escape_html, escape_xml, markdown};
 pub use language::printable::{
     escape_json, escape_multiline, escape_single_line, escape_value, unescape,
 };
 use language::printable::{is_hidden, write_unicode_escape};
 use std::borrow::Cow;
-
-#[doc(hidden)]
-pub use crate::compat::escape::*;
 
 /// Replaces control and invisible characters with visible escapes, as the last step before writing
 /// to a terminal or a human-readable file. With `colours`, this program's own colour codes are

@@ -4,9 +4,6 @@
 use anstyle::{AnsiColor, Style};
 use std::io::IsTerminal;
 
-#[doc(hidden)]
-pub use crate::compat::paint::*;
-
 /// Colours text, or leaves it plain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Paint {

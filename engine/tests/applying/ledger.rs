@@ -167,7 +167,7 @@ fn runs_are_recorded() {
     site.write("root/conf/main", "");
     site.engine(3, &["apply", "--yes", "-e", "password=x", "--project", "shop"]);
     let json: serde_json::Value =
-        serde_json::from_str(&site.engine(0, &["history", "--json"])).unwrap();
+        serde_json::from_str(&site.engine(0, &["history", "--format=json"])).unwrap();
     let runs = json["web"].as_array().unwrap();
     let reported: Vec<_> = runs
         .iter()

@@ -4,7 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::launcher;
-use protocol::messages;
+use protocol::wire;
 use protocol::wire::ToAgent;
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixListener;
@@ -68,13 +68,13 @@ impl Site {
     }
 }
 
-/// Version 0.1.0 wrote `tests/released/ledger.json` after creating three files from a clone in the
+/// Version 0.1.0 wrote `tests/released/0.1.0-fde092d/ledger.json` after creating three files from a clone in the
 /// directory `shop`.
 #[test]
 fn released_ledgers_are_migrated() {
     let site = Site::new();
     let ledger = std::fs::read_to_string(
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/ledger.json"),
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/0.1.0-fde092d/ledger.json"),
     )
     .unwrap();
     let ledger = ledger.replace("[site]", &site.0.path().display().to_string());
@@ -207,15 +207,15 @@ fn message_after_ledger_queries(listener: &UnixListener, home: &Path) -> Option<
         .unwrap();
     let (mut input, mut next_message) = (agent.stdin.take().unwrap(), None);
     let mut held = Vec::new();
-    while let Ok(Some(message)) = messages::read_frame::<ToAgent>(&mut controller) {
+    while let Ok(Some(message)) = wire::frames::read_frame::<ToAgent>(&mut controller) {
         if matches!(&message, ToAgent::Run(request) if request.is_for_ledger()) {
-            controller.set_read_timeout(Some(messages::LOCK_HEARTBEAT_INTERVAL)).unwrap();
+            controller.set_read_timeout(Some(wire::LOCK_HEARTBEAT_INTERVAL)).unwrap();
             held.push(message);
             continue;
         }
         next_message = next_message.or_else(|| (!held.is_empty()).then(|| message.clone()));
         for message in held.drain(..).chain([message.clone()]) {
-            messages::write_frame(&mut input, &message).unwrap();
+            wire::frames::write_frame(&mut input, &message).unwrap();
         }
         if matches!(message, ToAgent::Stop) {
             break;

@@ -1,16 +1,16 @@
 //! SSH connections to a private sshd on loopback, with the real binary as the agent.
 
 use crate::support::{SshServer, launcher};
-use engine::remote::{ContentStore, Remotes};
-use engine::transport::{Become, Connection, ConnectionKind, Ssh};
 use language::diagnostic::Kind;
-use protocol::messages::{Request, Status};
 use protocol::value::Value;
+use protocol::wire::{Mode, Permission, Request, Status};
+use remote::{ContentStore, Remotes};
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
+use transport::{Become, Connection, ConnectionKind, Ssh};
 
 /// Builds connections to the test server.
 trait ServerExt {
@@ -55,7 +55,8 @@ fn become_user(name: &str) -> Become {
 }
 
 fn ping(live: bool) -> Request {
-    Request { id: 5, module: "ping".into(), live, ..Request::default() }
+    let mode = if live { Mode::Apply } else { Mode::PLAN };
+    Request::for_module(5, "ping", Default::default(), mode, Permission::Any)
 }
 
 fn can_sudo_to_nobody() -> bool {
@@ -212,7 +213,7 @@ async fn agents_are_sent_once_and_respond() {
     drop(file);
     let new_run = || Remotes::with_program(Arc::new(ContentStore::default()), &program);
     let (connection, remotes) = (server.valid_connection(), new_run());
-    let pings = (0..20).map(|_| remotes.run(&connection, None, ping(true)));
+    let pings = (0..20).map(|_| remotes.run_request(&connection, None, ping(true)));
     for response in futures::future::join_all(pings).await {
         let response = response.unwrap();
         assert_eq!(response.id, 5);
@@ -227,9 +228,9 @@ async fn agents_are_sent_once_and_respond() {
     let sent = agents();
     assert_eq!(sent.len(), 1, "{sent:?}");
     let second_run = new_run();
-    second_run.run(&connection, None, ping(false)).await.unwrap();
+    second_run.run_request(&connection, None, ping(false)).await.unwrap();
     second_run.reset(&connection).await;
-    second_run.run(&connection, None, ping(true)).await.unwrap();
+    second_run.run_request(&connection, None, ping(true)).await.unwrap();
     assert_eq!(agents(), sent);
     second_run.reset(&connection).await;
 }
@@ -245,17 +246,20 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
         args: [(Value::str("name"), Value::str("enginetest"))].into_iter().collect(),
         ..ping(false)
     };
-    let count_changes = |response: protocol::messages::Response| response.changes.len();
-    assert_eq!(count_changes(remotes.run(&connection, None, group()).await.unwrap()), 1);
-    let seen = remotes.run(&connection, Some(&become_user("nobody")), group()).await.unwrap();
+    let count_changes = |response: protocol::wire::Response| response.changes.len();
+    assert_eq!(count_changes(remotes.run_request(&connection, None, group()).await.unwrap()), 1);
+    let seen =
+        remotes.run_request(&connection, Some(&become_user("nobody")), group()).await.unwrap();
     assert_eq!(count_changes(seen), 0, "root's planned changes are visible in nobody's plan");
     assert_eq!(
-        count_changes(remotes.run(&connection, None, group()).await.unwrap()),
+        count_changes(remotes.run_request(&connection, None, group()).await.unwrap()),
         0,
         "the host is reachable again"
     );
-    let error =
-        remotes.run(&connection, Some(&become_user("no-such-user")), ping(true)).await.unwrap_err();
+    let error = remotes
+        .run_request(&connection, Some(&become_user("no-such-user")), ping(true))
+        .await
+        .unwrap_err();
     assert!(error.summary.contains("`no-such-user` does not exist"), "{error:?}");
     remotes.reset(&connection).await;
 }
@@ -265,7 +269,7 @@ async fn users_have_agents_of_their_own_and_share_the_plan() {
 async fn killed_connection_is_reported_and_reopened() {
     let server = SshServer::start();
     let (connection, remotes) = (server.valid_connection(), remotes());
-    remotes.run(&connection, None, ping(true)).await.unwrap();
+    remotes.run_request(&connection, None, ping(true)).await.unwrap();
     let sleep = Request {
         module: "command".into(),
         args: [(Value::str("cmd"), Value::str("sleep 30"))].into_iter().collect(),
@@ -276,11 +280,11 @@ async fn killed_connection_is_reported_and_reopened() {
         // The parent is the sshd session process that holds the connection.
         remotes.run_raw(&connection, None, "kill $PPID").await
     };
-    let (broken, _) = tokio::join!(remotes.run(&connection, None, sleep), kill);
+    let (broken, _) = tokio::join!(remotes.run_request(&connection, None, sleep), kill);
     let error = broken.unwrap_err();
     assert_eq!(error.kind, Kind::Unreachable);
     assert!(error.summary.ends_with("lost"), "{error:?}");
-    remotes.run(&connection, None, ping(true)).await.unwrap();
+    remotes.run_request(&connection, None, ping(true)).await.unwrap();
     remotes.reset(&connection).await;
 }
 
@@ -288,7 +292,7 @@ async fn killed_connection_is_reported_and_reopened() {
 async fn localhost_needs_no_ssh() {
     let (connection, remotes) =
         (Connection { host: "localhost".into(), kind: ConnectionKind::Local }, remotes());
-    let response = remotes.run(&connection, None, ping(true)).await.unwrap();
+    let response = remotes.run_request(&connection, None, ping(true)).await.unwrap();
     assert!(matches!(response.status, Status::Done), "{response:?}");
     assert_eq!(remotes.run_raw(&connection, None, "echo here; exit 2").await.unwrap().code, 2);
     remotes.close().await;

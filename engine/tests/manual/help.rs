@@ -47,7 +47,7 @@ fn modules_with_the_same_short_name_have_their_own_pages() {
 /// Defaults are declared in Rust, and converted for display.
 #[test]
 fn no_module_shows_rust_source_as_a_default() {
-    let json = Sandbox::new().run("engine modules --json");
+    let json = Sandbox::new().run("engine modules --format json");
     let modules: Vec<serde_json::Value> = serde_json::from_str(&json).unwrap();
     let rust = regex::Regex::new(r"::|\w!?\(|vec!|^[A-Z]+(_[A-Z]+)+$|^\d+(_\d+)+$").unwrap();
     let (mut count, mut found) = (0, Vec::new());

@@ -6,17 +6,17 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::launcher;
-use engine::event::{Changed, Status};
-use engine::plan::saved::{FORMAT, PlanOptions as Asked, SavedPlan, VERSION};
-use engine::plan::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
-use engine::report::paint::Paint;
-use engine::report::plan::{html, junit, markdown, text};
+use plan::document::PlanDocument;
+use plan::event::{Changed, Status};
+use plan::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
 use protocol::change::Action;
 use protocol::value::Value;
 use pulldown_cmark::{Event, Options, Parser, Tag};
+use report::plan::{html, junit, markdown, text};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use terminal::escape::unescape;
+use terminal::paint::Paint;
 
 /// Fragments with special meaning to some terminal, markup language or CI system. Control
 /// characters are generated separately.
@@ -156,6 +156,7 @@ fn plan(name: &str, content: &str) -> Plan {
     };
     let task = |failed| PlannedTask {
         name: name.into(),
+        role: None,
         module: name.into(),
         place: name.into(),
         path: name.into(),
@@ -279,25 +280,15 @@ fn plans_escape_control_characters() {
             "seed {seed}: {name:?} in {text}"
         );
 
-        let saved = SavedPlan {
-            format: FORMAT.into(),
-            version: VERSION,
-            program: name.clone(),
-            made: String::new(),
-            applied: None,
-            applied_by: None,
-            key: String::new(),
-            command: Asked::default(),
-            inputs: Default::default(),
-            totals: plan.totals(),
-            plan,
-            digest: None,
-        };
-        let text = saved.to_json();
+        let mut saved = PlanDocument::new(plan);
+        saved.key.clone_from(&name);
+        let text = saved.to_json().unwrap();
         assert_inert("json", &text);
-        let reparsed: SavedPlan = serde_json::from_str(&text).unwrap();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, text).unwrap();
+        let reparsed = PlanDocument::load(file.path()).unwrap();
         assert_eq!(
-            (&reparsed.program, &reparsed.plan.plays[0].tasks[0].name),
+            (&reparsed.key, &reparsed.plan.plays[0].tasks[0].name),
             (&name, &name),
             "seed {seed}"
         );
@@ -364,7 +355,7 @@ fn no_command_prints_control_characters() {
         std::fs::write(at("out"), "another\u{202e}\n").unwrap();
         for args in [
             &["drift", "-i", "hosts", "--format", "json"][..],
-            &["history", "-i", "hosts", "--json"],
+            &["history", "-i", "hosts", "--format=json"],
             &["inventory", "-i", "hosts"],
         ] {
             let output = run_and_assert_inert(engine, args);

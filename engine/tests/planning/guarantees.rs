@@ -21,7 +21,7 @@ fn plan_and_apply(project: &Project) -> String {
 
 #[test]
 fn generated_sequences_keep_them() {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/plans/guarantees.py");
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/tools/plans/guarantees.py");
     let mut command = Command::new("python3");
     command.arg("-B").arg(script).args(["--engine", launcher::ENGINE, "--seeds", "0-23"]);
     launcher::run(&mut command, 0);

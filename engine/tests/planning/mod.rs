@@ -14,6 +14,7 @@ mod guarantees;
 mod guesses;
 mod interference;
 mod literal_text;
+mod lookalikes;
 mod observe;
 mod order;
 mod output;

@@ -152,19 +152,18 @@ fn hide_all_values(project: &Project) {
     let mut plan: serde_json::Value =
         serde_json::from_str(&project.lines("plan.json").concat()).unwrap();
     hide(&mut plan["plays"]);
-    plan.as_object_mut().unwrap().remove("digest");
-    project.write("plan.json", plan.to_string());
+    project.write("plan.json", crate::support::plans::with_valid_digest(plan));
 }
 
 #[test]
-fn a_plan_that_hides_modes_applies_only_under_no_log() {
-    for (no_log, code) in [(true, 0), (false, 5)] {
+fn a_plan_that_hides_modes_is_stale() {
+    for no_log in [true, false] {
         let project = Project::with_tasks(&format!(
             "\n    - copy: {{dest: key, content: x, mode: '0640'}}\n      no_log: {no_log}\n"
         ));
         project.run(0, "plan --out plan.json");
         hide_all_values(&project);
-        project.run(code, "apply plan.json");
-        assert_eq!(project.path("key").exists(), no_log);
+        project.run(5, "apply plan.json");
+        assert!(!project.path("key").exists());
     }
 }

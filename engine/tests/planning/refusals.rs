@@ -146,13 +146,13 @@ fn plan_that_reached_no_host_reports_it() {
     assert!(plan.contains("Saved, but the plan reached no host"), "{plan}");
 }
 
-/// `released/c0b52f9c/plan.json` was written by that commit. It has concrete values for fields that
+/// `released/0.1.0-c0b52f9c/plan.json` was written by that commit. It has concrete values for fields that
 /// are now "known after apply".
 #[test]
-fn a_plan_of_the_second_release_is_applied() {
+fn a_plan_of_the_second_release_is_stale() {
     let fixture = |name: &str| {
         std::fs::read_to_string(format!(
-            "{}/tests/released/c0b52f9c/{name}",
+            "{}/tests/released/0.1.0-c0b52f9c/{name}",
             env!("CARGO_MANIFEST_DIR")
         ))
         .unwrap()
@@ -160,11 +160,7 @@ fn a_plan_of_the_second_release_is_applied() {
     let project =
         Project::new(&[("site.yaml", &fixture("site.yaml")), ("plan.json", &fixture("plan.json"))]);
     ["epoch", "log", "old"].iter().for_each(|name| project.write(name, "before\n"));
-    let output = project.run(0, "apply plan.json");
-    assert_eq!(
-        (project.lines("epoch"), project.lines("log")),
-        (vec!["1970".into()], vec!["before".into(), "looked".into()]),
-        "{output}"
-    );
-    assert!(!project.path("old").exists() && project.path("handled").exists(), "{output}");
+    let output = project.run(5, "apply plan.json");
+    assert!(output.contains("+(known after apply)"), "{output}");
+    assert!(["epoch", "log", "old"].iter().all(|name| project.lines(name) == ["before"]));
 }

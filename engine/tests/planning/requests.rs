@@ -92,21 +92,6 @@ fn a_request_that_only_reads_is_neither_listed_nor_restricted() {
 }
 
 #[test]
-fn a_plan_of_an_earlier_release_still_sends_its_requests() {
-    let (project, server) = project("uri: {url: URL/live, method: DELETE}");
-    project.run(0, "plan --out plan.json");
-    let mut plan: serde_json::Value =
-        serde_json::from_str(&project.lines("plan.json").concat()).unwrap();
-    for field in ["digest", "calls", "names_delegates"] {
-        plan.as_object_mut().unwrap().remove(field);
-    }
-    plan["unreported"] = serde_json::json!([]);
-    project.write("plan.json", plan.to_string());
-    project.run(0, "apply plan.json");
-    assert_eq!(server.requests().len(), 1);
-}
-
-#[test]
 fn a_templated_module_name_is_held_to_the_plan_too() {
     let (project, server) =
         project("{action: \"{{ 'uri' }} url=URL/live method=DELETE\", when: VALUE == 'live'}");

@@ -4,7 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::launcher;
-use engine::plan::saved::SavedPlan;
+use crate::support::plans::with_valid_digest;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -85,9 +85,10 @@ fn edited_plan_is_refused_before_any_change() {
         assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {output}");
 
         // Anyone who knows the format can make the digest check pass.
-        let mut saved: SavedPlan = serde_json::from_str(&site.read("plan.json")).unwrap();
-        saved.digest = None;
-        site.write("plan.json", &saved.to_json());
+        site.write(
+            "plan.json",
+            &with_valid_digest(serde_json::from_str(&site.read("plan.json")).unwrap()),
+        );
         let (code, output) = site.shell("engine apply --yes plan.json");
         assert_eq!((code, site.read("out")), (5, before.clone()), "{from}: {output}");
     }
@@ -99,12 +100,12 @@ fn edited_plan_is_refused_before_any_change() {
     assert!(site.read("out").ends_with("PermitRootLogin no\n"));
 }
 
-/// `tests/released` contains a plan written by the first release.
+/// `tests/released/0.1.0-fde092d` contains a plan written by the first release.
 #[test]
 #[ignore = "needs root"]
 fn released_plans_are_applied() {
     let site = Site::new("");
-    let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released");
+    let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/0.1.0-fde092d");
     for name in ["out", "templates"] {
         std::fs::create_dir(site.path().join(name)).unwrap();
     }
@@ -398,13 +399,13 @@ fn the_digest_covers_every_field() {
     );
     assert_eq!(site.shell("engine plan -i hosts site.yaml --out plan.json --policy false").0, 6);
     let original: serde_json::Value = serde_json::from_str(&site.read("plan.json")).unwrap();
-    assert!(!serde_json::from_value::<SavedPlan>(original.clone()).unwrap().is_edited());
     assert!(!site.shell("engine show plan.json").1.contains("was changed"));
     for (field, value) in [
         ("/verdicts/0/passed", true.into()),
         ("/calls/0/grant", "unlisted_tasks".into()),
         ("/calls", serde_json::Value::Null),
         ("/unreported", serde_json::Value::Null),
+        ("/digest", serde_json::Value::Null),
     ] {
         let mut plan = original.clone();
         *plan.pointer_mut(field).unwrap() = value;

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::launcher;
+use crate::support::plans::with_valid_digest;
 use insta::assert_snapshot;
 use std::path::Path;
 
@@ -297,10 +298,10 @@ fn plans_of_earlier_releases_are_applied_but_not_those_of_later_ones() {
     let site = Site::new();
     site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
     let mut plan: serde_json::Value = serde_json::from_str(&site.read("plan.json")).unwrap();
-    plan.as_object_mut().unwrap().remove("digest").unwrap();
+
     for (release, code) in [("99.0.0", 5), ("0.100.0", 5), ("nightly", 5), ("0.0.9", 0)] {
         plan["program"] = release.into();
-        site.write("plan.json", &plan.to_string());
+        site.write("plan.json", &with_valid_digest(plan.clone()));
         let output = site.engine(&["apply", "plan.json"]);
         assert!(output.starts_with(&format!("exit {code}")), "{release}: {output}");
         assert_eq!(output.contains("made by another version"), code == 5, "{release}: {output}");

@@ -365,16 +365,15 @@ fn partly_known_content_is_applied_as_reviewed() {
 }
 
 #[test]
-fn released_plan_that_shows_everything_still_applies() {
+fn old_plan_that_omits_a_command_is_stale() {
     let project = Project::new(&[
-        ("hosts", include_str!("../released/9a7c455f/reports/hosts")),
-        ("site.yaml", include_str!("../released/9a7c455f/reports/site.yaml")),
-        ("plan.json", include_str!("../released/9a7c455f/reports/plan.json")),
+        ("hosts", include_str!("../released/0.1.0/reports/hosts")),
+        ("site.yaml", include_str!("../released/0.1.0/reports/site.yaml")),
+        ("plan.json", include_str!("../released/0.1.0/reports/plan.json")),
     ]);
     for name in ["token", "private", "key"] {
         write_with_mode(&project, name, 0o600, "password=canary\nport=1\n");
     }
-    project.run(0, "apply plan.json");
-    assert_eq!(project.lines("private"), ["password=canary", "port=2"]);
-    assert!(["echoed", "a", "b"].iter().all(|name| project.path(name).exists()));
+    assert!(project.run(5, "apply plan.json").contains("command touch b: expected no change"));
+    assert_eq!(project.lines("private"), ["password=canary", "port=1"]);
 }

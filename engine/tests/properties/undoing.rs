@@ -47,7 +47,7 @@ fn check_seed(seed: u64) {
     let original = site.snapshot_hosts(false);
     site.engine(0, &["apply", "--yes"]);
     let applied = site.snapshot_hosts(false);
-    let history = site.engine(0, &["history", "--json"]);
+    let history = site.engine(0, &["history", "--format=json"]);
     let history: serde_json::Value = serde_json::from_str(&history).unwrap();
     let run = history["a"][0]["id"].as_str().unwrap();
     let sources = std::fs::read_dir(site.0.path()).unwrap().map(|entry| entry.unwrap().path());

@@ -3,7 +3,7 @@
 
 use crate::support::launcher;
 use crate::support::project::Project;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::process::Stdio;

@@ -5,10 +5,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use engine::inventory::Inventory;
-use engine::plan::saved::{self, SavedPlan};
+use inventory::Inventory;
 use language::source::{Source, SourceLocation};
 use language::template::{Binding, Scope, Templates};
+use plan::document;
+use plan::document::PlanDocument;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -185,7 +186,7 @@ const TARGETS: [Target; 7] = [
     (
         "extra variables",
         |text, _| {
-            drop(engine::vars::parse_extra_vars(
+            drop(run::vars::parse_extra_vars(
                 text.trim_start_matches('@'),
                 &language::vault::Vault::default(),
             ))
@@ -196,7 +197,7 @@ const TARGETS: [Target; 7] = [
         "a free-form task",
         |text, _| {
             let source = Source::new("site.yaml", "");
-            drop(engine::playbook::parse_key_values(text, &source));
+            drop(playbook::parse_key_values(text, &source));
         },
         &["chdir=/x creates='a b' mv \"c d\" {{ x | join(' ') }}", "src=a dest=\"/x y\" mode=0644"],
     ),
@@ -228,8 +229,8 @@ const TARGETS: [Target; 7] = [
         |text, directory| {
             let file = directory.join("plan.json");
             std::fs::write(&file, text).unwrap();
-            let _ = saved::is_saved_plan(&file);
-            drop(SavedPlan::read(&file));
+            let _ = document::is_saved_plan(&file);
+            drop(PlanDocument::load(&file));
         },
         &[
             "{\"format\": 1, \"engine\": \"0.1.0\", \"created\": \"2026-01-01T00:00:00Z\", \"hosts\": [], \"tasks\": [], \"inputs\": {}}",

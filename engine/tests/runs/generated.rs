@@ -1,11 +1,12 @@
-//! Runs a sample of the generated projects in `tests/projects`.
+//! Runs a sample of the generated projects in `tests/comparisons/projects`.
 
 use crate::support::launcher;
 use std::path::Path;
 use std::process::Command;
 
 fn compare(arguments: &[&str]) {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/projects/compare.py");
+    let script =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/comparisons/projects/compare.py");
     let output = Command::new("python3")
         .arg("-B")
         .arg(script)

@@ -159,7 +159,8 @@ fn pending_handlers_and_progress_are_not_lost_silently() {
 /// Uses the files that the first release left after a failed apply.
 #[test]
 fn files_of_the_first_release_are_understood() {
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/runs/released");
+    let fixtures =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/0.1.0-3f3b2a51/state");
     let directory = site();
     std::fs::create_dir_all(directory.path("state/engine/runs")).unwrap();
     let home = directory.path("").display().to_string();

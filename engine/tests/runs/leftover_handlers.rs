@@ -110,7 +110,7 @@ fn a_chained_handler_follows_the_task_that_began_the_chain() {
 fn a_released_state_file_waits_for_the_last_notifying_task() {
     let other = "{ping: , notify: Reload}";
     let project = site(&play(&[other, EARLY, other, LATE], RELOAD));
-    project.write(STATE_FILE, include_str!("released/handlers.json"));
+    project.write(STATE_FILE, include_str!("../released/0.1.0-3f3b2a51/state/handlers.json"));
     assert_apply_logs(&project, &["due"]);
 }
 
@@ -174,7 +174,7 @@ fn pending_handlers_can_be_listed_and_discarded() {
     project.run(1, "handlers discard -i hosts --handler Relaod");
     insta::assert_snapshot!(project.run(0, "handlers discard -i hosts web --handler Reload"), @"web: `Reload` is discarded (notified by `Write` in the play `Web` of shop/site.yaml)");
     let json: Vec<serde_json::Value> =
-        serde_json::from_str(&project.run(0, &format!("{LIST} --json"))).unwrap();
+        serde_json::from_str(&project.run(0, &format!("{LIST} --format json"))).unwrap();
     assert_eq!(json.len(), 3, "{json:?}");
     project.run(0, "handlers discard -i hosts db --all");
     insta::assert_snapshot!(project.run(0, LIST), @"web: `Restart` is pending (notified by `Write` in the play `Web` of shop/site.yaml)");

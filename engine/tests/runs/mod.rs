@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod async_jobs;
 mod control_flow;
 mod copied_modes;
 mod destroy;
@@ -37,6 +38,7 @@ mod schedule;
 mod secret_matrix;
 mod secret_properties;
 mod shortcuts;
+mod stored_records;
 mod stored_secrets;
 mod trees;
 mod undo;

@@ -193,7 +193,7 @@ fn an_original_destroys_nothing_that_is_protected() {
 
 #[test]
 fn every_module_records_its_upstream_version() {
-    let reference = Project::new(&[]).run(0, "modules --json");
+    let reference = Project::new(&[]).run(0, "modules --format json");
     for module in serde_json::from_str::<Vec<serde_json::Value>>(&reference).unwrap() {
         // Controller actions have no implementation to choose.
         if let Some(follows) = module["implementation"]["follows"].as_array() {
@@ -206,7 +206,7 @@ fn every_module_records_its_upstream_version() {
 fn an_argument_is_declared_as_unimplemented_exactly_if_its_description_gives_a_reason() {
     const PHRASES: [&str; 5] =
         ["Ignored", "but ignored", "otherwise ignored", "ot supported", "Not applied"];
-    let reference = Project::new(&[]).run(0, "modules --json");
+    let reference = Project::new(&[]).run(0, "modules --format json");
     let modules: Vec<serde_json::Value> = serde_json::from_str(&reference).unwrap();
     let mut mistakes = Vec::new();
     for module in modules.iter().filter(|module| module["implementation"].is_object()) {

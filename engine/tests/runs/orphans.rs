@@ -237,7 +237,7 @@ fn a_ledger_of_c0b52f9c_prunes_only_what_it_proves() {
     let project = site("");
     let fixture = std::fs::read_to_string(concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/tests/released/c0b52f9c/ledger/ledger.json"
+        "/tests/released/0.1.0-c0b52f9c/ledger/ledger.json"
     ))
     .unwrap();
     let ledger = fixture.replace("[site]/out", &project.path("out").display().to_string());

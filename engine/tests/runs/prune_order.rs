@@ -196,25 +196,3 @@ fn another_instance_on_the_machine_is_not_a_former_name() {
     }
     assert!(project.path("a-old.conf").exists() && project.path("b-old.conf").exists());
 }
-
-#[test]
-fn a_plan_of_an_earlier_release_runs_its_handlers_after_the_removals() {
-    let project = Project::with_tasks(
-        " [{copy: {dest: './{{ site }}.conf', content: x}, notify: Reload}]
-  handlers: [{name: Reload, shell: 'echo *.conf >>log'}]",
-    );
-    project.run(0, "apply -y -i localhost, -c local -e site=old");
-    project.run(0, "plan -i localhost, -c local -e site=new --prune --out plan.json");
-    // Such a plan lacks the newer fields, and repeats the play with only its handlers.
-    let mut plan: serde_json::Value =
-        serde_json::from_str(&project.lines("plan.json").concat()).unwrap();
-    for field in ["digest", "calls", "names_delegates"] {
-        plan.as_object_mut().unwrap().remove(field);
-    }
-    let mut handlers = plan["plays"][0].clone();
-    handlers["tasks"].as_array_mut().unwrap().retain(|task| task["name"] == "Reload");
-    plan["plays"].as_array_mut().unwrap().push(handlers);
-    project.write("plan.json", format!("{plan:#}"));
-    project.run(0, "apply -y -e site=new plan.json");
-    assert_eq!(project.lines("log"), ["old.conf", "new.conf old.conf", "new.conf"]);
-}

@@ -64,7 +64,7 @@ fn store_contains(project: &Project, text: &str) -> bool {
 
 /// Returns the IDs of the runs on the host `a`, oldest first.
 fn run_ids(project: &Project) -> Vec<String> {
-    let history = project.run(0, "history -i hosts --json");
+    let history = project.run(0, "history -i hosts --format json");
     let history: serde_json::Value = serde_json::from_str(&history).unwrap();
     let runs = history["a"].as_array().unwrap().iter();
     runs.map(|run| run["id"].as_str().unwrap().to_owned()).collect()

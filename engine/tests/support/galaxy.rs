@@ -1,8 +1,8 @@
 //! A mock Galaxy server on loopback that follows the documented API: v3 for collections and v1 for
 //! roles.
 
-use engine::install::archive::{files_below, pack};
-use engine::install::manifest;
+use galaxy::archive::{files_below, pack};
+use galaxy::manifest;
 use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, HashMap};

@@ -3,6 +3,7 @@
 pub(crate) mod browser;
 pub(crate) mod galaxy;
 pub(crate) mod launcher;
+pub(crate) mod plans;
 pub(crate) mod project;
 pub(crate) mod source;
 pub(crate) mod team;

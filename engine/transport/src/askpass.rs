@@ -10,9 +10,6 @@ use std::process::ExitCode;
 use tokio::io::AsyncWriteExt;
 use tokio::net::UnixListener;
 
-#[doc(hidden)]
-pub use crate::compat::askpass::*;
-
 /// The environment variable that passes the socket's path to the helper.
 const SOCKET_VARIABLE: &str = "ENGINE_ASKPASS";
 

@@ -4,9 +4,6 @@ use super::validate_host_or_user_name;
 use language::diagnostic::{Diagnostic, Result};
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::compat::container::*;
-
 /// How to run commands in a container, pod or chroot.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ContainerConnection {

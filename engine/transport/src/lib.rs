@@ -1,7 +1,5 @@
 //! Transports to hosts: the system's `ssh`, local processes, containers, Unix sockets and a message
 //! bus.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine`.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
@@ -10,7 +8,6 @@ pub mod askpass;
 pub mod bus;
 mod channel;
 mod ciphers;
-mod compat;
 pub mod container;
 mod jump;
 mod shell_words;
@@ -18,21 +15,14 @@ mod ssh;
 mod ssh_errors;
 mod start_error;
 
-#[doc(hidden)]
-pub use crate::compat::*;
-
-pub use channel::Channel;
-pub use channel::ExitCodeFuture;
-pub use channel::STDERR_TAIL_BYTES;
-pub use channel::Tail;
-pub use channel::last_lines;
-pub use channel::raise_open_file_limit;
+pub use channel::{
+    Channel, ExitCodeFuture, STDERR_TAIL_BYTES, Tail, last_lines, raise_open_file_limit,
+};
 pub use container::ContainerConnection;
 use futures::future::BoxFuture;
 pub use shell_words::{quote, split_args};
 use ssh::ControlMaster;
-pub use ssh::connection_lost_error;
-pub use ssh::remote_shell_command;
+pub use ssh::{connection_lost_error, remote_shell_command};
 pub use ssh_errors::{LOGIN_REFUSED_MESSAGE, is_permission_denied};
 pub use start_error::StartError;
 

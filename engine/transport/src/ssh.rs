@@ -8,7 +8,7 @@ use super::{
     validate_user_name,
 };
 use data_encoding::HEXLOWER;
-use language::diagnostic::{Diagnostic, Kind, Result};
+use language::diagnostic::{Cause, Diagnostic, Kind, Result};
 use sha2::{Digest, Sha256};
 use std::ffi::OsString;
 use std::fs::File;
@@ -282,7 +282,7 @@ impl ControlMaster {
     async fn no_channel_error(&self, host: &str, error: &openssh::Error) -> StartError {
         let is_alive = self.is_alive().await;
         let mut diagnostic = if is_alive {
-            Diagnostic::new(Kind::Unreachable, format!("{host} {NO_CHANNEL_MESSAGE}"))
+            Diagnostic::new(Kind::Unreachable, format!("{host} opens no further channel")).caused_by(Cause::NoSshChannel)
                 .hint("each `become` user needs one of the connection's channels; raise `MaxSessions` in its sshd_config")
         } else {
             connection_lost_error(host)
@@ -355,10 +355,6 @@ fn read_config_files() -> impl Iterator<Item = String> {
                 .join("\n")
         })
 }
-
-/// Ends the summary of [`StartError::NoChannel`]. Do not reword it: released workers report that
-/// error over the bus by its summary alone.
-pub(super) const NO_CHANNEL_MESSAGE: &str = "opens no further channel";
 
 /// Returns the error that the connection to `host` was lost.
 pub fn connection_lost_error(host: &str) -> Diagnostic {

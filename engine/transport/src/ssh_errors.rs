@@ -3,8 +3,8 @@
 use super::channel::last_lines;
 use super::{Ssh, quote};
 use language::diagnostic::{Diagnostic, Kind};
-use protocol::unstable::expand_home;
-use protocol::unstable::name_service::{self, Key};
+use protocol::home::expand_home;
+use protocol::name_service::{self, Key};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 

@@ -1,6 +1,6 @@
 //! Why a command, such as the agent, did not start on a host.
 
-use language::diagnostic::Diagnostic;
+use language::diagnostic::{Cause, Diagnostic};
 
 /// A failure to start a command, classified by how the caller can recover from it.
 #[derive(Debug)]
@@ -16,7 +16,11 @@ pub enum StartError {
 
 impl From<Box<Diagnostic>> for StartError {
     fn from(error: Box<Diagnostic>) -> StartError {
-        StartError::Other(error)
+        if error.cause == Some(Cause::NoSshChannel) {
+            StartError::NoChannel(error)
+        } else {
+            StartError::Other(error)
+        }
     }
 }
 

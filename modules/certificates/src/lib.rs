@@ -1,6 +1,4 @@
 //! Modules for keys, certificates and signing.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `modules`.
 #![cfg_attr(
     test,
     expect(
@@ -9,7 +7,6 @@
     )
 )]
 
-mod compat;
 pub mod openssh_keypair;
 pub mod openssl;
 pub mod x509;

@@ -1,6 +1,4 @@
 //! Modules for containers, clusters and virtual machines.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `modules`.
 #![cfg_attr(
     test,
     expect(
@@ -9,7 +7,6 @@
     )
 )]
 
-mod compat;
 pub mod docker;
 pub mod helm;
 pub mod kubernetes;
@@ -18,5 +15,4 @@ pub mod podman;
 mod shared_arguments;
 
 // The `arguments!` macro refers to this crate.
-#[doc(hidden)]
 pub use contract;

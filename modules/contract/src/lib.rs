@@ -1,13 +1,9 @@
 //! The contract between a module and the agent: the macros that declare a module, its registry
 //! entry, and the harness that tests it.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `modules`.
 
-mod compat;
 pub mod module;
 pub mod shared_arguments;
 pub mod test_support;
 
 // The macros refer to these crates, so that their users need no further dependency.
-#[doc(hidden)]
 pub use {host, protocol};

@@ -2,12 +2,11 @@
 
 mod option_names;
 
-#[doc(hidden)]
-pub use crate::compat::module::*;
+use host::files::SecurityContext;
 use host::files::edit::lines;
-use host::unstable::SecurityContext;
 use host::{Assumption, Host};
 use protocol::arguments::{Argument, ArgumentError, Arguments};
+use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 
@@ -184,7 +183,8 @@ fn declare_file_context(declared: fn() -> &'static [Argument], task_args: &Map, 
 
 /// Converts an argument error to a failure, whose `msg` is Ansible's message if there is one.
 fn argument_failure(error: protocol::arguments::ArgumentError) -> ModuleError {
-    let returns = error.familiar.iter().map(|text| (Value::str("msg"), Value::str(text))).collect();
+    let returns =
+        error.ansible_message.iter().map(|text| (Value::str("msg"), Value::str(text))).collect();
     Failure { hint: error.hint.map(Into::into), returns, ..Failure::new(error.message) }.into()
 }
 
@@ -209,7 +209,7 @@ macro_rules! module {
     (@tells $tells:literal) => { $tells };
     (@resources) => { $crate::protocol::model::resource::naming::Naming::NONE };
     (@resources $resources:expr) => {{
-        use $crate::protocol::model::{kind::Kind, resource::ResourceId};
+        use $crate::protocol::{kind::Kind, model::resource::ResourceId};
         $crate::protocol::model::resource::naming::Naming::new($resources)
     }};
     (@given $given:ident) => { $given };

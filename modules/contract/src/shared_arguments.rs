@@ -55,22 +55,3 @@ macro_rules! arguments {
         $crate::protocol::arguments! { $($declaration)* }
     };
 }
-
-/// Declares the arguments of a module that has gained some since its `Args` was released.
-///
-/// It wraps a call of `arguments!`, and generates two structs: the private `Args` with all arguments,
-/// and `released::Args` without those that are marked `#[added_after = "VERSION"]`. Callers build
-/// the released struct with literals, so it can never gain a field.
-#[macro_export]
-macro_rules! with_released_arguments {
-    ($($declare:ident)::+ ! { struct Args { $($body:tt)* } $($shared_group:tt)* }) => {
-        $($declare)::+! { struct Args { $($body)* } $($shared_group)* }
-
-        /// The arguments as they were released.
-        pub mod released {
-            use super::*;
-
-            $($declare)::+! { pub struct Args { @released; $($body)* } $($shared_group)* }
-        }
-    };
-}

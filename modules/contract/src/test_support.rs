@@ -1,9 +1,9 @@
 //! A test harness that plans or applies modules in a temporary directory.
 
 use crate::module::Module;
-use host::Host;
 use host::test_support::TestHost;
 pub use host::test_support::{SeededRandom, Server};
+use host::{Host, ModuleRun};
 use protocol::change::Change;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -51,7 +51,7 @@ impl ModuleHarness {
     pub fn run(&mut self, live: bool, module: &Module, args: serde_json::Value) -> ModuleRunResult {
         let args = self.arguments(&args);
         let TestHost { host, environment, .. } = &mut self.0;
-        host.begin_module_run(live, environment.clone());
+        host.begin_module_run(ModuleRun::new(live, environment.clone()));
         let result = (module.converge)(&args, &mut self.host);
         let returns_facts =
             result.as_ref().is_ok_and(|outcome| outcome.returns.contains_key("ansible_facts"));
@@ -68,7 +68,7 @@ impl ModuleHarness {
     pub fn plan(&mut self, module: &Module, args: serde_json::Value) -> ModuleRunResult {
         let args = self.arguments(&args);
         let TestHost { host, environment, .. } = &mut self.0;
-        host.begin_module_run(false, environment.clone());
+        host.begin_module_run(ModuleRun::new(false, environment.clone()));
         let result = module.run_with_assumptions(host, |host| {
             host.path_expansion_context().in_scope(|| (module.converge)(&args, host))
         });
@@ -164,7 +164,7 @@ const IGNORED_RETURN_VALUES: [&str; 11] = [
 
 /// Lists the differences between a planned and an applied result, by path. Unknown values match
 /// anything.
-pub fn result_mismatches(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
+pub(crate) fn result_mismatches(planned: &Value, applied: &Value, path: &str) -> Vec<String> {
     match (planned.reveal(), applied.reveal()) {
         (Value::Unknown(_), _) => Vec::new(),
         (Value::Map(planned), Value::Map(applied)) => {

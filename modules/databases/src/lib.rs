@@ -1,6 +1,4 @@
 //! Databases, queues and key-value stores.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `modules`.
 #![cfg_attr(
     test,
     expect(
@@ -9,7 +7,6 @@
     )
 )]
 
-mod compat;
 pub mod keyvalue;
 pub mod mongodb_user;
 pub mod mysql;
@@ -46,5 +43,4 @@ fn iso_timestamp(text: &str) -> String {
 }
 
 // The `arguments!` macro refers to this crate.
-#[doc(hidden)]
 pub use contract;

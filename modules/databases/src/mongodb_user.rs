@@ -6,13 +6,14 @@ use host::clients::docker::url_encode;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-const KIND: &str = "mongodb user";
+const KIND: &str = Kind::MongodbUser.name();
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 choices! { pub enum UpdatePassword { Always = "always", OnCreate = "on_create" } }
@@ -125,7 +126,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let user = json!(args.name);
     if args.state == State::Absent {
         if existing.is_some() {
-            let change = Change::new(Action::Delete, KIND, qualified_name).field(
+            let change = Change::new(Action::Delete, Kind::MongodbUser, qualified_name).field(
                 "state",
                 "present",
                 Value::Null,
@@ -147,11 +148,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (change, script) = match &existing {
         None => {
             let mut account = json!({"user": args.name, "roles": role_documents});
-            let mut change = Change::new(Action::Create, KIND, qualified_name.as_str()).field(
-                "state",
-                Value::Null,
-                "present",
-            );
+            let mut change = Change::new(
+                Action::Create,
+                Kind::MongodbUser,
+                qualified_name.as_str(),
+            )
+            .field("state", Value::Null, "present");
             if let Some(password) = &args.password {
                 account["pwd"] = json!(password);
                 change = change.field("password", Value::Null, secret(password));
@@ -162,8 +164,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             )
         }
         Some(current) => {
-            let (mut change, mut update) =
-                (Change::new(Action::Update, KIND, qualified_name.as_str()), json!({}));
+            let (mut change, mut update) = (
+                Change::new(Action::Update, Kind::MongodbUser, qualified_name.as_str()),
+                json!({}),
+            );
             if let Some(password) = args.password.as_ref().filter(|_| {
                 args.update_password == UpdatePassword::Always && !current.password_matches
             }) {
@@ -374,6 +378,7 @@ fn error_line(text: &str) -> &str {
 mod tests {
     use super::*;
     use contract::test_support::{ModuleHarness, merge_arguments};
+    use host::ModuleRun;
     use protocol::arguments::Arguments;
 
     /// A mock shell that stores its only user's roles and password in a file.
@@ -403,7 +408,7 @@ esac
         let given =
             Value::from_json(&json!({"database": "shop", "name": "app", "state": "absent"}));
         let args = Args::parse("mongodb_user", given.as_map().unwrap()).unwrap();
-        harness.host.begin_module_run(true, vec![("PATH".into(), path)]);
+        harness.host.begin_module_run(ModuleRun::new(true, vec![("PATH".into(), path)]));
         let result = converge(&args, &mut harness.host);
         assert!(
             matches!(result, Err(ModuleError::Failed(failure)) if failure.message.contains("cannot read"))
@@ -421,7 +426,9 @@ esac
             let given = Value::from_json(&given);
             let args = Args::parse("mongodb_user", given.as_map().unwrap()).expect("valid");
             let fields = [false, true, true].map(|live| {
-                harness.host.begin_module_run(live, vec![("PATH".into(), path.clone())]);
+                harness
+                    .host
+                    .begin_module_run(ModuleRun::new(live, vec![("PATH".into(), path.clone())]));
                 converge(&args, &mut harness.host).expect("it works");
                 let changes = harness.host.finish_module_run();
                 harness.host.clear_overlay();

@@ -2,7 +2,6 @@
 
 /// One public key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Key {
     /// The options before the key type, such as `no-pty`.
     pub options: String,

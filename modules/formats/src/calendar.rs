@@ -1,8 +1,5 @@
 //! Converts between timestamps and calendar dates. Agents use this instead of `jiff` to stay small.
 
-#[doc(hidden)]
-pub use crate::compat::calendar::*;
-
 /// A calendar date and time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CivilTime {

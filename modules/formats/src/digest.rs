@@ -6,9 +6,6 @@ use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
 
-#[doc(hidden)]
-pub use crate::compat::digest::*;
-
 /// The read size for inputs that may be large.
 const CHUNK_BYTES: u64 = 1 << 20;
 

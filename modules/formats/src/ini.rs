@@ -3,7 +3,6 @@
 
 /// A line that is neither blank nor a comment.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct Line<'a> {
     /// The line without surrounding whitespace.
     pub text: &'a str,

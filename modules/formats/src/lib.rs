@@ -1,12 +1,9 @@
 //! Data formats used on hosts: XML, keys, digests, shell command lines and Python
 //! regular expressions. Nothing here reads or changes a host.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `engine-host`.
 
 pub mod authorized_keys;
 pub mod calendar;
 pub mod command_line;
-mod compat;
 pub mod digest;
 pub mod exact_json;
 pub mod ini;

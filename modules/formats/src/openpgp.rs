@@ -6,9 +6,6 @@ use base64::Engine;
 use sha1::{Digest, Sha1};
 use sha2::Sha256;
 
-#[doc(hidden)]
-pub use crate::compat::openpgp::*;
-
 /// One key in a keyring.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Key {

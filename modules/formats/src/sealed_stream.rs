@@ -6,7 +6,7 @@
 //! plain text for the log, a nonce and the encrypted bytes.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use protocol::messages::FRAME_LIMIT;
+use protocol::wire::frames::FRAME_LIMIT;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::agreement::{EphemeralPrivateKey, UnparsedPublicKey, X25519, agree_ephemeral};
 use ring::error::Unspecified;

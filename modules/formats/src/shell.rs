@@ -1,8 +1,5 @@
 //! POSIX shell quoting and word splitting, and formatting of I/O errors for users.
 
-#[doc(hidden)]
-pub use crate::compat::shell::*;
-
 /// Returns true if a word is empty or contains a character that may be special to a shell.
 pub fn needs_quotes(word: &str) -> bool {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || "_@%+=:,./-".contains(c);
@@ -21,7 +18,6 @@ pub fn single_quoted(word: &str) -> String {
 
 /// The rules by which [`split`] reads a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Dialect {
     /// Only ASCII whitespace separates words, and a backslash before a newline joins the lines.
     Posix,

@@ -20,6 +20,11 @@ pub(crate) fn io_error_message(error: &std::io::Error) -> String {
     }
 }
 
+#[cfg(target_os = "linux")]
+pub use linux::abstract_socket_address;
+#[cfg(not(target_os = "linux"))]
+pub use macos::abstract_socket_address;
+
 #[cfg(test)]
 mod tests {
     use super::*;

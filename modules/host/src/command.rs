@@ -25,12 +25,9 @@ use std::sync::{Mutex, PoisonError, TryLockError};
 use std::time::{Duration, Instant};
 use streams::Streams;
 
-#[doc(hidden)]
-pub use crate::compat::command::*;
-
 /// The maximum number of bytes kept from each of stdout and stderr. Further output is read and
 /// discarded.
-pub const MAX_OUTPUT_BYTES: usize = protocol::messages::OUTPUT_LIMIT;
+pub const MAX_OUTPUT_BYTES: usize = protocol::wire::OUTPUT_LIMIT;
 /// Directories that are searched for programs in addition to `PATH`, which often lacks the `sbin`
 /// directories for unprivileged users.
 const STANDARD_PROGRAM_DIRECTORIES: [&str; 6] =
@@ -189,7 +186,7 @@ impl ChildProcesses {
 
     /// Takes the lock that makes `shut_down` wait while a file is written. Fails if `shut_down` has
     /// been called.
-    pub fn begin_file_write(&self) -> Result<std::sync::MutexGuard<'_, ()>, ModuleError> {
+    pub(crate) fn begin_file_write(&self) -> Result<std::sync::MutexGuard<'_, ()>, ModuleError> {
         let guard = self.file_write_lock.lock().unwrap_or_else(PoisonError::into_inner);
         if self.is_shutting_down() {
             Err(ModuleError::failed("the connection to this host has ended"))

@@ -2,7 +2,7 @@
 //! temporary file above a size limit.
 
 use memmap2::Mmap;
-use protocol::messages;
+use protocol::wire;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
@@ -11,10 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 /// The maximum number of bytes held in memory.
-pub const MAX_IN_MEMORY_BYTES: usize = 8 << 20;
-
-#[doc(hidden)]
-pub use crate::compat::large_content::*;
+pub(crate) const MAX_IN_MEMORY_BYTES: usize = 8 << 20;
 
 /// A cheaply cloneable byte buffer, or a slice of one.
 #[derive(Clone)]
@@ -44,7 +41,6 @@ impl LargeContent {
 
     /// Like [`LargeContent::read`], for the content of a sparse file. Its zeros take no space, here or
     /// in a file that it is written to.
-    #[doc(hidden)]
     pub fn read_sparse(mut from: impl Read) -> io::Result<LargeContent> {
         let Some(mut file) = anonymous_temp_file() else {
             return Ok(LargeContent { is_sparse: true, ..LargeContent::read(from)? });
@@ -150,7 +146,7 @@ impl Serialize for LargeContent {
 
 impl<'de> Deserialize<'de> for LargeContent {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<LargeContent, D::Error> {
-        messages::bytes::deserialize(deserializer).map(LargeContent::from)
+        wire::bytes::deserialize(deserializer).map(LargeContent::from)
     }
 }
 

@@ -9,12 +9,12 @@ pub mod accounts;
 mod calls;
 pub mod clients;
 pub mod command;
-mod compat;
 pub mod facts;
 pub mod files;
 pub mod firewall;
 pub mod large_content;
 mod memory;
+mod module_run;
 mod notes;
 pub mod overlay;
 pub mod packages;
@@ -33,32 +33,30 @@ mod state_files;
 pub mod system;
 pub mod test_support;
 pub mod traits;
-#[doc(hidden)]
-pub mod unstable;
 
-#[doc(hidden)]
-pub use crate::compat::*;
 pub use ::formats::calendar::CivilTime;
 pub use accounts::lookup::AccountResolver;
+pub use calls::abstract_socket_address;
 pub use command::{Command, Output};
 pub use files::Files;
 use large_content::LargeContent;
 use memory::ScopedMemory;
+pub use module_run::ModuleRun;
+pub use notes::{read_note, write_note};
 use overlay::Overlay;
 pub use overlay::assumptions::Assumption;
 use overlay::assumptions::AssumptionLog;
 use program_context::ProgramContext;
 use protocol::change::Change;
 use protocol::listing::Listing;
-use protocol::messages::{PackageFiles, PendingHandler};
 use protocol::outcome::ModuleError;
 use record::{ChangeLog, DeclaredResources};
 use records::secret_files::SecretFiles;
 pub use records::{ledger, rollback};
 pub use rollback::RollbackState;
-pub use rollback::access::may_affect_logins as may_decide_access;
 pub use state::journal::load_or_create_key;
 pub use state::store::take_notices;
+pub use state_files::failed_attempts::{Attempt, AttemptKey};
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::os::unix::fs::MetadataExt;
@@ -102,24 +100,16 @@ pub trait BlobSource: Send {
     /// the next entries can be prefetched. `None` stops prefetching.
     fn read_along(&mut self, _position: Option<(&Listing, usize)>) {}
 
-    /// Never called. Released implementations override it.
-    fn package_files(&mut self, _names: Vec<String>) -> Vec<PackageFiles> {
-        Vec::new()
-    }
-
     /// Returns the keys of the package archives that no other host of the run reads. The caller must
     /// pass each to `share_archive` before it calls `shared_archive`.
-    #[doc(hidden)]
     fn claim_archives(&mut self, keys: Vec<String>) -> Vec<String> {
         keys
     }
 
     /// Passes the contents of a claimed archive to the other hosts; `None` if it cannot be read.
-    #[doc(hidden)]
     fn share_archive(&mut self, _key: String, _contents: Option<protocol::wire::Encoded>) {}
 
     /// Waits for the contents of an archive that another host has claimed.
-    #[doc(hidden)]
     fn shared_archive(&mut self, _key: String) -> Option<protocol::wire::Encoded> {
         None
     }
@@ -130,7 +120,6 @@ pub trait BlobSource: Send {
     }
 
     /// Called before a change to the host, which waits until this returns.
-    #[doc(hidden)]
     fn announce_change(&mut self) {}
 
     /// Asks the controller whether a request that is limited to a reviewed plan may make these
@@ -165,39 +154,24 @@ fn without_redundant_parts(path: &Path) -> Cow<'_, Path> {
 
 /// One host as seen by one user, reused across consecutive module runs.
 pub struct Host {
+    /// The settings of the current module run.
+    run: ModuleRun,
+    /// The same as `run.is_live`, except during the dry run that precedes a live one.
     live: bool,
     overlay: Overlay,
     changes: ChangeLog,
     declared: DeclaredResources,
-    /// If true, managed resources are not tracked, because no caller needs them.
-    pub is_uncounted: bool,
-    /// True if earlier tasks may change something elsewhere, such as on another host, that this
-    /// task depends on. A failure during a plan may then not recur in the apply.
-    pub is_awaited: bool,
-    /// Distinguishes this task from others that declare the same resources. May be empty.
-    pub declarer: String,
-    /// True if this module run received a secret, so that everything it writes is treated as
-    /// secret.
-    pub secret: bool,
-    /// True if this module run's return values are unused.
-    pub unseen: bool,
+    /// True if everything that the module writes is secret: it has received a secret, or has copied one.
+    writes_secret: bool,
     /// Set when a drift check needs content that only the controller has.
     has_missed_content: bool,
     secret_files: SecretFiles,
     task: TaskState,
-    /// The package changes that a reviewed plan allows for this module run, or `None` if they are
-    /// unrestricted.
-    pub reviewed: Option<protocol::messages::ReviewedPackages>,
     /// Set while a request may only make reviewed changes.
     restriction: Option<review::ReviewRestriction>,
     /// The package lists that this plan has fetched into a private directory. The inner value is
     /// `None` if fetching failed.
     fetched_package_lists: Option<Option<state::private_directory::PrivateDirectory>>,
-    /// The handlers that this task notifies. They are saved as pending before its first change, so
-    /// that they are not lost if the run is interrupted.
-    pub owes: Vec<PendingHandler>,
-    /// The journal entry to write before the first change.
-    pub beginning: Option<state_files::journal_files::PendingJournalEntry>,
     /// This module run's assumptions about uncertain paths, while in `with_assumption`.
     assumptions: Option<AssumptionLog>,
     memory: ScopedMemory,
@@ -210,19 +184,15 @@ pub struct Host {
     http_client: clients::http::SendRequestFn,
 }
 
-/// The flags and notes of the current module run. Every module run starts with the defaults.
+/// What the current module run has found or done so far.
 #[derive(Default)]
 struct TaskState {
-    /// True if the task is replayed from the ledger, so that content referenced by hash is
-    /// unavailable.
-    is_drift_check: bool,
-    /// True if the task sees the real host, without the simulated changes of earlier tasks.
-    is_check_only: bool,
-    /// True in a plan with `--observe`.
-    observes: bool,
-    /// True if placeholders replace some values in the arguments.
-    has_gaps: bool,
-    observation: processes::observe::ObservationState,
+    /// True once the journal entry for the start of the task is written.
+    has_journalled_start: bool,
+    /// True once the task's pending handlers are written.
+    has_recorded_handlers: bool,
+    /// The paths at or below which an observed command was found to write.
+    observed_writes: Vec<PathBuf>,
     warnings: Vec<String>,
     /// Maps resolved symlink targets to the paths that the module requested.
     requested_paths: HashMap<PathBuf, PathBuf>,
@@ -239,23 +209,17 @@ impl Host {
     /// agent's size, and it is linked only if referenced.
     pub fn without_http(blobs: Box<dyn BlobSource>) -> Host {
         Host {
+            run: ModuleRun::default(),
             live: false,
             overlay: Overlay::default(),
             changes: ChangeLog::default(),
             declared: DeclaredResources::default(),
             has_missed_content: false,
-            is_uncounted: false,
-            is_awaited: true,
-            declarer: String::new(),
-            secret: false,
-            unseen: false,
+            writes_secret: false,
             secret_files: SecretFiles::default(),
             task: TaskState::default(),
-            reviewed: None,
             restriction: None,
             fetched_package_lists: None,
-            owes: Vec::new(),
-            beginning: None,
             assumptions: None,
             memory: ScopedMemory::default(),
             packages_later: Vec::new(),
@@ -266,51 +230,6 @@ impl Host {
                 Err(clients::http::HttpError::Request("this agent has no HTTP client".to_owned()))
             },
         }
-    }
-
-    /// Starts the next module run, with the task's environment. Writes are performed only if `live`
-    /// is true. A live run discards any preceding plan, whose predictions may no longer be valid.
-    pub fn begin_module_run(&mut self, live: bool, environment: Vec<(String, String)>) {
-        self.live = live;
-        self.programs.reset(processes::session::with_session_variables(environment));
-        self.changes.reset();
-        self.blobs.read_along(None);
-        self.declared.clear();
-        self.is_uncounted = false;
-        self.is_awaited = true;
-        self.declarer.clear();
-        self.secret = false;
-        self.unseen = false;
-        self.task = TaskState::default();
-        self.reviewed = None;
-        self.owes.clear();
-        self.memory.module_run.clear();
-        self.beginning = None;
-        if live {
-            self.memory.clear_plan_state();
-            self.overlay = Overlay::default();
-        }
-    }
-
-    /// Begins a dry run with the current environment and this `timeout`, to check what the same
-    /// module would still change.
-    pub fn begin_recheck(&mut self, timeout: Duration) {
-        let environment = std::mem::take(&mut self.programs.environment);
-        self.begin_module_run(false, environment);
-        self.set_timeout(timeout);
-    }
-
-    /// Sets whether placeholders replace some values in the current module run's arguments.
-    #[doc(hidden)]
-    pub fn set_has_gaps(&mut self, has_gaps: bool) {
-        self.task.has_gaps = has_gaps;
-    }
-
-    /// Returns true if a part of this text from the arguments is known only after apply. If the
-    /// request has no such gaps, all text is the user's own, even if it looks like a placeholder.
-    #[doc(hidden)]
-    pub fn has_gap(&self, text: &str) -> bool {
-        self.task.has_gaps && protocol::model::format1::has_unknown_part(text)
     }
 
     /// Discards the overlay, that is, all changes that the plan has simulated.
@@ -327,7 +246,6 @@ impl Host {
 
     /// Runs `work` on the host as it is, without what a plan has simulated or cached, and then restores
     /// both.
-    #[doc(hidden)]
     pub fn without_plan<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         let (overlay, mut cache) = (std::mem::take(&mut self.overlay), ScopedMemory::default());
         self.memory.swap_plan_state(&mut cache);
@@ -342,55 +260,6 @@ impl Host {
         self.overlay = plan;
     }
 
-    /// Marks the current module run as a check-mode task within an apply. This clears the overlay,
-    /// so the task sees the real host without the simulated changes of earlier check-mode tasks.
-    pub fn enter_check_mode(&mut self) {
-        self.clear_overlay();
-        self.task.is_check_only = true;
-    }
-
-    /// Like `enter_check_mode`, in a plan. The task sees the planned changes, as it will in the apply.
-    #[doc(hidden)]
-    pub fn predict_check_mode(&mut self) {
-        self.task.is_check_only = true;
-    }
-
-    /// Returns true if the current module run only reports what it would change, as in Ansible's
-    /// check mode. Earlier tasks of the same kind have then created nothing that it needs.
-    #[doc(hidden)]
-    pub fn is_check_only(&self) -> bool {
-        self.task.is_check_only
-    }
-
-    /// Marks the current module run as a drift check replayed from the ledger, in which content
-    /// named by hash is not available.
-    pub fn mark_as_drift_check(&mut self) {
-        self.task.is_drift_check = true;
-    }
-
-    /// Sets whether the current module run belongs to a plan with `--observe`.
-    #[doc(hidden)]
-    pub fn set_observes(&mut self, observes: bool) {
-        self.task.observes = observes;
-    }
-
-    /// Returns true if the current module run belongs to a plan with `--observe`.
-    #[doc(hidden)]
-    pub fn observes(&self) -> bool {
-        self.task.observes
-    }
-
-    /// Returns true if the current module run is a drift check replayed from the ledger.
-    pub fn is_drift_check(&self) -> bool {
-        self.task.is_drift_check
-    }
-
-    /// Returns true if this is a plan in which earlier tasks may yet prevent a failure of the
-    /// current one, because they may change another host (`is_awaited`) or this one (`is_begun`).
-    pub(crate) fn earlier_tasks_may_fix(&self) -> bool {
-        !self.live && !self.task.is_drift_check && (self.is_awaited || self.overlay.is_begun)
-    }
-
     /// Records a warning for the user, unless it is a duplicate. It is reported even if the module
     /// fails.
     pub fn warn(&mut self, text: String) {
@@ -402,12 +271,6 @@ impl Host {
     /// Removes and returns the warnings of the current module run.
     pub fn take_warnings(&mut self) -> Vec<String> {
         std::mem::take(&mut self.task.warnings)
-    }
-
-    /// Sets the timeout of the current module run. Once it expires, the run's programs are killed
-    /// and it fails at its next step.
-    pub fn set_timeout(&mut self, timeout: Duration) {
-        self.programs.set_timeout(timeout);
     }
 
     /// Returns the time until this module run's timeout, or `None` if it has no timeout.
@@ -445,7 +308,7 @@ impl Host {
 
     /// Returns the content with this digest, fetching it from the controller if necessary.
     pub fn fetch_content(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
-        if self.task.is_drift_check {
+        if self.run.is_drift_check {
             self.has_missed_content = true;
             return Err(ModuleError::Unknown(CONTENT_NOT_RECORDED.into()));
         }

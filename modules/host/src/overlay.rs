@@ -2,7 +2,7 @@
 
 pub mod assumptions;
 pub mod creators;
-pub(crate) mod footprint;
+pub mod footprint;
 pub(crate) mod influence;
 mod key_order;
 pub(crate) mod package_contents;
@@ -17,7 +17,7 @@ use crate::large_content::LargeContent;
 use creators::HostObject;
 use footprint::Footprint;
 use protocol::change::{Change, PACKAGE_LISTS};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use serde::{Deserialize, Serialize};
@@ -26,9 +26,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use step_list::StepList;
-
-#[doc(hidden)]
-pub use crate::compat::overlay::*;
 
 /// The simulated state of one host during a plan.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -85,7 +82,7 @@ pub struct Node {
     pub flags: Option<u32>,
     /// The attributes that are only assumed, because an earlier task may have created the path.
     #[serde(default)]
-    pub supposed: Option<AssumedAttributes>,
+    pub assumed: Option<AssumedAttributes>,
 }
 
 /// Marks attributes as assumed: no task has declared them, and the path may already exist with
@@ -173,7 +170,7 @@ impl Overlay {
         }
         self.is_begun |= after.is_begun;
         for change in changes {
-            match Kind::of(&change.kind) {
+            match change.kind.get() {
                 kind if kind.is_path() => drop(
                     self.unknown_content.insert(change.name.clone().into(), description.to_owned()),
                 ),
@@ -227,7 +224,6 @@ impl Overlay {
     }
 
     /// Returns true if the plan may change who can become another user, or with which password.
-    #[doc(hidden)]
     pub fn may_change_privileges(&self) -> bool {
         let rules =
             ["/etc/sudoers", "/etc/sudoers.d", "/etc/doas.conf", "/etc/pam.d", "/etc/polkit-1"];
@@ -259,7 +255,6 @@ impl Overlay {
 
     /// Returns true if the current module has read something that an earlier task has only planned,
     /// and starts watching for the next module.
-    #[doc(hidden)]
     pub fn take_has_been_read(&self) -> bool {
         self.reads.take()
     }
@@ -357,7 +352,7 @@ mod tests {
     use super::*;
 
     fn node(kind: NodeKind) -> Node {
-        Node { kind, mode: 0o644, uid: 0, gid: 0, times: (0.0, 0.0), flags: None, supposed: None }
+        Node { kind, mode: 0o644, uid: 0, gid: 0, times: (0.0, 0.0), flags: None, assumed: None }
     }
 
     #[test]

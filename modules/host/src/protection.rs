@@ -61,6 +61,7 @@ fn resolve_existing_prefix(path: &Path) -> String {
 mod tests {
     use super::*;
     use protocol::change::Action;
+    use protocol::kind::Kind;
     use protocol::value::Value;
 
     #[test]
@@ -81,7 +82,7 @@ mod tests {
         assert!(is_refused("alias/d*", removal("file", "real/data/x")));
         assert!(!is_refused("real/data", removal("link", "alias")));
         assert!(!is_refused("real/data", removal("directory", "alias/other")));
-        let user = Change::new(Action::Delete, "user", "ann");
+        let user = Change::new(Action::Delete, Kind::User, "ann");
         assert!(!is_refused("real/data", user.clone()));
         assert!(is_refused("real/data", user.field("home", format!("{root}/real"), Value::Null)));
     }

@@ -5,9 +5,9 @@ use crate::state_files::pending_handlers;
 use crate::{Host, normalize_path};
 use protocol::change::{Action, Change};
 use protocol::hash_map::HashMap;
+use protocol::kind::Kind;
 use protocol::ledger::Resource;
-use protocol::model::kind::Kind;
-use protocol::wire::{HandlerOwner, Notifier};
+use protocol::wire::Notifications;
 use std::collections::{BTreeSet, HashSet};
 use std::hash::BuildHasher;
 use std::path::Path;
@@ -36,9 +36,9 @@ pub(crate) struct ChangeLog {
 
 impl ChangeLog {
     /// Prepares for a new module run. The sink is kept.
-    pub(crate) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self, request_id: Option<u64>) {
         self.discard();
-        (self.request_id, self.has_streamed) = (None, false);
+        (self.request_id, self.has_streamed) = (request_id, false);
     }
 
     /// Discards all changes, including streamed ones.
@@ -137,14 +137,13 @@ struct DeclaredRemovals(BTreeSet<(String, String)>);
 impl Host {
     /// Returns the removals that the finished module run has declared but not planned in `changes`,
     /// because their targets are missing.
-    #[doc(hidden)]
     pub fn take_idle_removals(&mut self, changes: &[Change]) -> Vec<Change> {
         let Some(DeclaredRemovals(declared)) = self.memory.module_run.take() else {
             return Vec::new();
         };
         let changed: HashSet<&str> = changes.iter().map(|change| change.name.as_str()).collect();
         let idle = declared.into_iter().filter(|(_, name)| !changed.contains(name.as_str()));
-        idle.map(|(kind, name)| Change::new(Action::Delete, &kind, name)).collect()
+        idle.map(|(kind, name)| Change::new(Action::Delete, kind, name)).collect()
     }
 
     /// Ends a module run and returns the changes recorded since `begin_module_run`, except those
@@ -160,12 +159,6 @@ impl Host {
         sink: impl FnMut(u64, usize, Vec<Change>) + Send + 'static,
     ) {
         self.changes.sink = Some(Box::new(sink));
-    }
-
-    /// Allows the changes of the current module run to be streamed before its response, under this
-    /// request id.
-    pub fn allow_streaming(&mut self, request: u64) {
-        self.changes.request_id = Some(request);
     }
 
     /// Streams the recorded changes and frees them if there are at least `STREAM_THRESHOLD` and
@@ -195,7 +188,6 @@ impl Host {
     }
 
     /// Adds a program's versions to the change that has just replaced its content.
-    #[doc(hidden)]
     pub fn show_versions(&mut self, before: Option<String>, after: &str) {
         let is_for_review = !self.is_drift_check();
         let has_content = |change: &Change| change.fields.iter().any(|it| it.name == "content");
@@ -244,9 +236,9 @@ impl Host {
     }
 
     /// Adds a resource to those that the task manages, merging it with an earlier entry of the same
-    /// kind and name. Does nothing if resource tracking is off (`is_uncounted`).
+    /// kind and name. Does nothing if resource tracking is off.
     pub(crate) fn add_managed_resource(&mut self, mut resource: Resource) {
-        if self.is_uncounted {
+        if self.run.skips_resource_tracking {
             return;
         }
         if Kind::of(&resource.kind).is_path() {
@@ -256,44 +248,33 @@ impl Host {
         self.declared.add(resource);
     }
 
-    /// Writes the task's journal entry and pending handlers (`beginning` and `owes`) to disk before
-    /// its first change, so that they survive an interrupted run. Writes nothing in a plan.
-    #[doc(hidden)]
+    /// Writes the task's journal entry and pending handlers to disk before its first change, so that
+    /// they survive an interrupted run. Writes nothing in a plan.
     pub fn persist_before_first_change(&mut self) {
-        if self.live {
-            self.blobs.announce_change();
+        if !self.live {
+            return;
         }
-        if self.live
-            && let Some(journal_entry) = self.beginning.take()
-        {
-            journal_entry.write();
+        self.blobs.announce_change();
+        if !std::mem::replace(&mut self.task.has_journalled_start, true) {
+            self.run.start_entry.iter().for_each(|entry| entry.write());
         }
         self.persist_pending_handlers();
     }
 
-    /// Sets the task and the owner that are stored with the pending handlers of this module run.
-    #[doc(hidden)]
-    pub fn set_handler_origin(
-        &mut self,
-        notifier: Option<Notifier>,
-        owner: Option<Box<HandlerOwner>>,
-    ) {
-        owner.into_iter().for_each(|owner| self.memory.module_run.set(*owner));
-        notifier.into_iter().for_each(|notifier| self.memory.module_run.set(notifier));
-    }
-
-    /// Writes the task's pending handlers (`owes`) to disk. Writes nothing in a plan.
-    #[doc(hidden)]
-    pub fn persist_pending_handlers(&mut self) {
-        let handlers = std::mem::take(&mut self.owes);
-        if self.live && !handlers.is_empty() {
-            let notifier = self.memory.module_run.get::<Notifier>();
-            let owner = self.memory.module_run.get::<HandlerOwner>();
-            let written = pending_handlers::file_path()
-                .map(|file| pending_handlers::add(&file, &handlers, notifier, owner));
-            if let Some(Err(why)) = written {
-                self.warn(format!("if this run is interrupted, the next run will not run the pending handlers: {why}"));
-            }
+    /// Writes the task's pending handlers to disk, once. Writes nothing in a plan.
+    pub(crate) fn persist_pending_handlers(&mut self) {
+        let Notifications { handlers, notifier, owner, are_recorded } = &self.run.notifications;
+        if !self.live || handlers.is_empty() || *are_recorded || self.task.has_recorded_handlers {
+            return;
+        }
+        self.task.has_recorded_handlers = true;
+        let written = pending_handlers::file_path().map(|file| {
+            pending_handlers::add(&file, handlers, notifier.as_ref(), owner.as_deref())
+        });
+        if let Some(Err(why)) = written {
+            self.warn(format!(
+                "if this run is interrupted, the next run will not run the pending handlers: {why}"
+            ));
         }
     }
 
@@ -326,8 +307,7 @@ impl Host {
             change.brought_by =
                 self.assumptions.as_ref().and_then(|assumptions| assumptions.possible_creator());
         }
-        if matches!(Kind::of(&change.kind), Kind::User | Kind::Group | Kind::Hostname | Kind::Mount)
-        {
+        if matches!(change.kind.get(), Kind::User | Kind::Group | Kind::Hostname | Kind::Mount) {
             self.record_root_required(|| format!("change the {} {}", change.kind, change.name));
         }
         self.track_change(&change);
@@ -336,7 +316,7 @@ impl Host {
         self.invalidate_traversal_cache(&change);
         self.clear_search_cache();
         // Files are backed up separately, before they are written.
-        if !Kind::of(&change.kind).is_path() {
+        if !change.kind.get().is_path() {
             self.back_up_if_lockout_risk(&change);
         }
         if let Some(resource) = Resource::of(&change) {
@@ -375,7 +355,7 @@ impl Host {
 
     /// Redacts the `content` field of all changes from the index `from` on, showing `placeholder`
     /// instead. For content that is secret or differs each time it is generated.
-    pub fn redact_content_from(&mut self, from: usize, placeholder: &str) {
+    pub(crate) fn redact_content_from(&mut self, from: usize, placeholder: &str) {
         self.changes
             .pending
             .iter_mut()

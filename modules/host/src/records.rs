@@ -2,8 +2,7 @@
 //! data, and the rollback after a lockout.
 //!
 //! The records build on the code that reads and changes the system. That code reaches the
-//! records only through methods of [`Host`](crate::Host), such as `track_change`. Many of those
-//! are released, so the records cannot be a crate of their own.
+//! records only through methods of [`Host`](crate::Host), such as `track_change`.
 
 pub mod ledger;
 pub mod rollback;

@@ -1,14 +1,13 @@
 //! Replaces the running agent with another executable, which takes over its state.
 
 use crate::Host;
-use crate::calls::io_error_message;
-use crate::calls::{allows_exec, memory_file};
+use crate::calls::{allows_exec, io_error_message, memory_file};
 use crate::packages::observe::PackageSources;
 use crate::processes::python_discovery::DiscoveredPython;
 use crate::records::rollback::access;
 use crate::records::secret_files::SecretFiles;
 use crate::services::systemd::recently_started::RecentlyStarted;
-use protocol::messages;
+use protocol::wire;
 use rustix::io::{FdFlags, fcntl_setfd};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -21,13 +20,10 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::replacement::*;
-
 /// The state of a [`Host`] that cannot be recomputed. Caches are not included.
 #[derive(Serialize, Deserialize)]
 pub struct HostHandover {
-    #[serde(with = "messages::bytes")]
+    #[serde(with = "wire::bytes")]
     overlay: Vec<u8>,
     secret_files: Option<HashSet<String>>,
     #[serde(rename = "hides_all")]
@@ -77,7 +73,12 @@ impl Host {
         python.into_iter().for_each(|python| self.memory.agent.set(python));
         package_sources.into_iter().for_each(|sources| self.memory.agent.set(sources));
         guarded_run.as_deref().into_iter().for_each(access::start_watchdog);
-        self.secret_files = SecretFiles { paths: secret_files, treats_all_as_secret, hidden_diffs };
+        self.secret_files = SecretFiles {
+            paths: secret_files,
+            is_outdated: true,
+            treats_all_as_secret,
+            hidden_diffs,
+        };
         self.import_overlay(&overlay)
             .map_err(|_| io::Error::other("the planned state of this host cannot be read"))
     }
@@ -179,7 +180,7 @@ pub fn read_inherited_state<T: DeserializeOwned>(descriptor: &str) -> io::Result
     let mut file = unsafe { File::from_raw_fd(number) };
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;
-    messages::decode(&bytes)
+    wire::frames::decode(&bytes)
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ pub(crate) mod job;
 use crate::{Host, protection};
 use fingerprints::FingerprintCache;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::protection::Protection;
 use protocol::value::Value;
@@ -28,7 +28,7 @@ use std::collections::{HashMap, HashSet};
 pub const FINGERPRINT_BYTES: usize = 16;
 
 /// The kind of the placeholder change for a task whose dry run could not predict its changes.
-pub const UNPREDICTABLE_TASK: &str = Kind::Task.name();
+pub(crate) const UNPREDICTABLE_TASK: &str = Kind::Task.name();
 
 /// Returns the truncated HMAC-SHA256 of a value, in hex.
 pub fn fingerprint(key: &str, value: &Value) -> String {
@@ -128,7 +128,6 @@ fn unreviewed_change_error() -> ModuleError {
 impl Host {
     /// Restricts the following module runs, which belong to `request_id`, to the changes that
     /// `permission` and `protection` allow.
-    #[doc(hidden)]
     pub fn restrict(&mut self, request_id: u64, permission: Permission, protection: Protection) {
         let is_restricted = !(matches!(permission, Permission::Any) && protection.is_empty());
         self.restriction = is_restricted.then(|| ReviewRestriction {
@@ -145,7 +144,6 @@ impl Host {
     }
 
     /// Ends the restriction of the current request.
-    #[doc(hidden)]
     pub fn lift_restriction(&mut self) {
         self.restriction = None;
     }
@@ -177,7 +175,6 @@ impl Host {
 
     /// Fails if a change that the module makes later would destroy a protected resource. Call it
     /// before the steps that lead up to that change.
-    #[doc(hidden)]
     pub fn require_unprotected(&mut self, change: &Change) -> Result<(), ModuleError> {
         match self.restriction.as_mut().filter(|_| self.live) {
             Some(restriction) => restriction.require_unprotected(change),
@@ -186,7 +183,6 @@ impl Host {
     }
 
     /// Fails if one of these changes would destroy a protected resource of this host.
-    #[doc(hidden)]
     pub fn check_protection(
         &self,
         protection: &Protection,
@@ -341,16 +337,15 @@ impl Host {
         module: &str,
         run: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<(), ModuleError> {
-        let (pending_handlers, declared) = (std::mem::take(&mut self.owes), self.declared.clone());
+        let declared = self.declared.clone();
         let (warning_count, overlay) =
             (self.task.warnings.len(), std::mem::take(&mut self.overlay));
-        let depended_on_earlier_tasks = std::mem::replace(&mut self.is_awaited, false);
+
         self.live = false;
         let result = run(self);
         let mut changes = std::mem::take(&mut self.changes.pending);
         self.live = true;
-        (self.owes, self.declared, self.is_awaited) =
-            (pending_handlers, declared, depended_on_earlier_tasks);
+        self.declared = declared;
         self.task.warnings.truncate(warning_count);
         self.overlay = overlay;
         self.memory.clear_plan_state();

@@ -9,9 +9,6 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-#[doc(hidden)]
-pub use crate::compat::test_support::*;
-
 /// Content by its digest, as the controller would send it.
 #[derive(Clone, Default)]
 pub struct TestContent(Arc<Mutex<HashMap<String, Vec<u8>>>>);

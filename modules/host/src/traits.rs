@@ -6,7 +6,6 @@ use protocol::model::resource::naming::Naming;
 /// A module's traits, declared with the key `traits` of `module!`. A flag is true if its
 /// description applies to the module.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ModuleTraits {
     /// The controller completes its arguments, so only their names can be checked before it runs.
     pub completed_on_controller: bool,
@@ -88,26 +87,19 @@ pub struct ModuleTraits {
     pub writes_unnamed_files: bool,
     /// It stores a secret argument in a form that its changes do not show. The apply of a plan therefore
     /// holds it to its secret arguments too.
-    #[doc(hidden)]
     pub changes_omit_secrets: bool,
     /// It writes a systemd unit's file, may start the unit, and removes both with `state: absent`.
-    #[doc(hidden)]
     pub defines_systemd_unit: bool,
     /// It sends an HTTP request. Although it reports no change, the request may change anything.
-    #[doc(hidden)]
     pub sends_http_request: bool,
     /// It sets variables of the user's choice, which later plays see.
-    #[doc(hidden)]
     pub sets_variables: bool,
     /// Its original is an action plugin, which cannot run in its place.
-    #[doc(hidden)]
     pub original_is_action: bool,
     /// The arguments for which its original needs an action plugin, each with the only value for
     /// which it does, if any. Without them, the original runs despite `runs_partly_on_controller`.
-    #[doc(hidden)]
     pub action_arguments: &'static [(&'static str, Option<&'static str>)],
     /// It needs one of these programs, whereas its original uses a Python library.
-    #[doc(hidden)]
     pub client_programs: &'static [&'static str],
     /// The top-level variables that it sets as facts.
     pub fact_variables: &'static [&'static str],
@@ -119,7 +111,6 @@ pub struct ModuleTraits {
     /// The secret arguments that cannot be recognised by name.
     pub secret_arguments: &'static [&'static str],
     /// The arguments that often hold secrets, so `engine diff` omits their values.
-    #[doc(hidden)]
     pub withheld_arguments: &'static [&'static str],
     /// The argument and value with which `--prune` makes a task remove a named resource, such as a
     /// container, that it has created.
@@ -127,7 +118,6 @@ pub struct ModuleTraits {
     /// The argument and value with which `engine test` makes a task remove what it has created.
     pub removal_argument: Option<(&'static str, &'static str)>,
     /// The resources that its arguments name, declared with the key `resources` of `module!`.
-    #[doc(hidden)]
     pub resources: Naming,
 }
 

@@ -4,9 +4,6 @@
 //! All strings of a playbook have this form. Use [`decode_lossless`] where bytes become a value,
 //! and [`to_raw_bytes`] where a value becomes bytes.
 
-#[doc(hidden)]
-pub use crate::compat::byte_text::*;
-
 /// The base code point for non-UTF-8 bytes. It is at the end of the private-use area, which real
 /// text does not use.
 const RAW_BYTE_BASE: u32 = 0x10_ff00;

@@ -1,20 +1,17 @@
 //! A change to one resource of a host, as shown in plans, diffs and results.
 
+use crate::kind::NamedKind;
 use crate::value::Value;
 use crate::wildcard::matches;
 use serde::{Deserialize, Serialize};
-
-#[doc(hidden)]
-pub use crate::compat::change::*;
 
 /// One resource that differs, or differed, from what a task declares.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Change {
     /// The action taken on the resource.
     pub action: Action,
-    /// The kind of resource: `file`, `directory`, `link`, `unit`, `package`, `user`, `group`,
-    /// `mount`, `port`, `command`, …
-    pub kind: String,
+    /// The kind of resource.
+    pub kind: NamedKind,
     /// The resource's name: a path, unit name, package name or command line.
     pub name: String,
     /// The attributes that differ. File content is in the field `content`, as a string if it is
@@ -107,19 +104,16 @@ impl ResourcePattern {
 /// The resource kind of a package manager's package lists.
 pub const PACKAGE_LISTS: &str = "package lists";
 
-/// The directory attribute that describes the changes to all of its content.
-pub const DIRECTORY_CONTENTS_FIELD: &str = "all it holds";
-
 /// The suffix of a package's version in a plan that updates the lists first, because the apply
 /// installs the newest version available then.
-pub const OR_NEWER_SUFFIX: &str = " or newer";
+pub(crate) const OR_NEWER_SUFFIX: &str = " or newer";
 
 impl Change {
     /// Creates a change without fields.
-    pub fn new(action: Action, kind: &str, name: impl Into<String>) -> Change {
+    pub fn new(action: Action, kind: impl Into<NamedKind>, name: impl Into<String>) -> Change {
         Change {
             action,
-            kind: kind.to_string(),
+            kind: kind.into(),
             name: name.into(),
             fields: Vec::new(),
             needed: false,

@@ -2,24 +2,18 @@
 
 pub mod arguments;
 pub mod byte_text;
-mod caseless;
+pub mod caseless;
 pub mod change;
-mod compat;
 pub mod hash_map;
-mod home;
+pub mod home;
+pub mod kind;
 pub mod ledger;
 pub mod listing;
-pub mod messages;
-#[doc(hidden)]
 pub mod model;
-mod name_service;
+pub mod name_service;
 pub mod outcome;
 pub mod protection;
-pub mod review;
-#[doc(hidden)]
-pub mod unstable;
 pub mod value;
 pub mod wildcard;
-#[doc(hidden)]
 pub mod wire;
-mod withheld;
+pub mod withheld;

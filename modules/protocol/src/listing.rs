@@ -10,9 +10,6 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-#[doc(hidden)]
-pub use crate::compat::listing::*;
-
 /// One entry of a listing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListingEntry<'a> {
@@ -169,7 +166,7 @@ impl<'a> Iterator for Entries<'a> {
 
 impl From<Listing> for Value {
     fn from(listing: Listing) -> Value {
-        Value::Str(listing.0)
+        Value::Str(listing.0.into())
     }
 }
 
@@ -178,7 +175,7 @@ impl FromValue for Listing {
 
     fn from_value(value: &Value) -> Result<Listing, String> {
         match value.reveal() {
-            Value::Str(text) => Ok(Listing(Arc::clone(text))),
+            Value::Str(text) => Ok(Listing(text.to_arc())),
             other => Err(format!("must be a listing, not {}", other.type_name())),
         }
     }

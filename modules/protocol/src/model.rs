@@ -1,10 +1,7 @@
 //! The model of resources and changes that the controller and the agent share.
-//!
-//! It is not part of the released API, and may change in any release.
 
 mod change;
 pub mod format1;
-pub mod kind;
 pub mod partial;
 pub mod permit;
 pub mod planned;

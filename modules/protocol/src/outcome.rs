@@ -41,9 +41,6 @@ impl Outcome {
     }
 }
 
-#[doc(hidden)]
-pub use crate::compat::outcome::*;
-
 /// Why a module did not finish.
 #[derive(Debug, Clone)]
 pub enum ModuleError {
@@ -60,17 +57,29 @@ pub enum ModuleError {
 pub struct Failure {
     /// What failed, where, and the underlying error, in one or two sentences.
     pub message: String,
+    /// Set if the controller treats this kind of failure specially.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<FailureCause>,
     /// How to fix it, if known.
     pub hint: Option<Box<str>>,
     /// Return values, such as `rc` and `stdout`.
     pub returns: Map,
     /// True if it failed before its program started, so nothing has changed.
     #[serde(skip)]
-    pub before_anything: bool,
+    pub is_before_start: bool,
     /// The value that could not be written in its intended place, so that a caller can identify the
     /// argument that it came from. It may be a secret.
     #[serde(skip)]
     pub refused: Option<Box<RejectedValue>>,
+}
+
+/// The kinds of failure that the controller tells apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FailureCause {
+    /// The task's command ran, and exited with the code in the return value `rc`.
+    NonZeroExit,
+    /// The service that the task waits for has stopped for good, so a retry cannot succeed.
+    DeadService,
 }
 
 /// A value that could not be written.
@@ -85,6 +94,13 @@ impl Failure {
     pub fn new(message: impl Into<String>) -> Failure {
         Failure { message: message.into(), ..Failure::default() }
     }
+    /// Sets the cause.
+    #[must_use]
+    pub fn caused_by(mut self, cause: FailureCause) -> Failure {
+        self.cause = Some(cause);
+        self
+    }
+
     /// Adds a hint on how to fix it.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Failure {
@@ -127,7 +143,7 @@ impl ModuleError {
     /// Marks a failure as having happened before its program started, so that nothing has changed.
     pub fn mark_not_started(mut self) -> ModuleError {
         if let ModuleError::Failed(failure) = &mut self {
-            failure.before_anything = true;
+            failure.is_before_start = true;
         }
         self
     }

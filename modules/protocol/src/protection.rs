@@ -1,7 +1,8 @@
 //! Destructive changes, and the rules that protect resources from them.
 
 use crate::change::{Action, Change};
-use crate::model::kind::{self, Kind};
+use crate::kind;
+use crate::kind::Kind;
 use crate::value::Value;
 use crate::wildcard::matches;
 use serde::{Deserialize, Serialize};
@@ -69,7 +70,7 @@ pub fn is_path_kind(kind: &str) -> bool {
 
 /// Returns the home directory that a change removes together with its user.
 pub fn removed_home(change: &Change) -> Option<&str> {
-    if change.action != Action::Delete || Kind::of(&change.kind) != Kind::User {
+    if change.action != Action::Delete || change.kind.get() != Kind::User {
         return None;
     }
     change.fields.iter().find(|field| field.name == "home")?.before.as_str()
@@ -77,7 +78,6 @@ pub fn removed_home(change: &Change) -> Option<&str> {
 
 /// What a run must not destroy on a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Protection {
     /// The protected resources, each as `KIND NAME` with shell wildcards.
     pub patterns: Vec<String>,
@@ -198,7 +198,7 @@ mod tests {
     #[test]
     fn unmounting_is_a_removal() {
         let mount =
-            |after| Change::new(Action::Update, "mount", "/x").field("state", "mounted", after);
+            |after| Change::new(Action::Update, Kind::Mount, "/x").field("state", "mounted", after);
         assert_eq!(Destruction::of_change(&mount("unmounted")), Some(Destruction::Removal));
         assert_eq!(Destruction::of_change(&mount("remounted")), None);
     }
@@ -219,7 +219,7 @@ mod tests {
             update("file").field("content", "a", "b"),
             update("link").field("target", "a", "b"),
             update("podman container").field("state", "stopped", "running"),
-            Change::new(Action::Create, "file system", "x").field("type", Value::Null, "xfs"),
+            Change::new(Action::Create, Kind::FileSystem, "x").field("type", Value::Null, "xfs"),
         ] {
             assert_eq!(Destruction::of_change(&change), None, "{change:?}");
         }

@@ -3,9 +3,11 @@
 
 mod big_integer;
 mod json;
-pub(crate) mod private_keys;
+pub mod private_keys;
 mod python;
 mod serialization;
+mod string;
+mod temporal;
 
 use crate::hash_map::IndexMap;
 use indexmap::Equivalent;
@@ -13,9 +15,8 @@ pub use json::parse_json_lossless;
 pub use python::{lines as python_lines, python_float, python_quoted};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
-
-#[doc(hidden)]
-pub use crate::compat::value::*;
+pub use string::SharedStr;
+pub use temporal::{TemporalKind, TemporalValue};
 
 /// A dictionary in insertion order; `map.get("name")` looks a string key up without allocating.
 pub type Map = IndexMap<Value, Value>;
@@ -35,10 +36,14 @@ pub enum Value {
     Bool(bool),
     /// An integer.
     Int(i64),
+    /// An integer that does not fit in `Int`, as its decimal digits. Create it with `parse_integer`.
+    BigInt(Arc<str>),
     /// A floating point number.
     Float(f64),
     /// A string.
-    Str(Arc<str>),
+    Str(SharedStr),
+    /// A date, a time or a duration. Hosts receive it as a string.
+    Temporal(Arc<TemporalValue>),
     /// A list.
     List(Arc<Vec<Value>>),
     /// A dictionary.
@@ -86,7 +91,7 @@ impl std::ops::Deref for SecretValue {
 impl Value {
     /// Creates a string value.
     pub fn str(text: impl AsRef<str>) -> Value {
-        Value::Str(Arc::from(text.as_ref()))
+        Value::Str(text.as_ref().into())
     }
 
     /// Creates a value that is known only after apply, named after what it depends on.
@@ -104,12 +109,21 @@ impl Value {
         Value::Map(Arc::new(pairs.into_iter().map(|(k, v)| (Value::str(k), v)).collect()))
     }
 
-    /// Returns the string, if this is a string or a secret string.
+    /// Returns the string, if this is a string or a secret string. A date stands for its text.
     pub fn as_str(&self) -> Option<&str> {
         match self {
             Value::Str(s) => Some(s),
+            Value::Temporal(temporal) => Some(&temporal.text),
             Value::Secret(v) => v.as_str(),
             _ => None,
+        }
+    }
+
+    /// Returns the text of a string, a date or a big integer that is not secret. Any of them may reveal a secret.
+    pub fn scalar_text(&self) -> Option<&str> {
+        match self {
+            Value::Secret(_) => None,
+            other => other.as_str().or(other.as_big_integer()),
         }
     }
 
@@ -195,7 +209,6 @@ impl Value {
 
     /// Returns the value withheld from reports, which display `shown` instead.
     /// `shown` must have as many lines as the value. A secret stays a secret.
-    #[doc(hidden)]
     pub fn withheld(&self, shown: Option<String>) -> Value {
         Value::Secret(Arc::new(SecretValue {
             value: self.reveal().clone(),
@@ -206,19 +219,16 @@ impl Value {
     }
 
     /// Returns true if the value is withheld from reports, but is not a secret.
-    #[doc(hidden)]
     pub fn is_withheld(&self) -> bool {
         matches!(self, Value::Secret(secret) if secret.is_withheld)
     }
 
     /// Returns the plain form of a withheld value. A secret stays a secret.
-    #[doc(hidden)]
     pub fn disclosed(&self) -> &Value {
         if self.is_withheld() { self.reveal() } else { self }
     }
 
     /// Returns a plain string, or the partly redacted form of a secret or withheld string.
-    #[doc(hidden)]
     pub fn displayable_text(&self) -> Option<&str> {
         match self {
             Value::Str(text) => Some(text),
@@ -289,19 +299,18 @@ impl Value {
             Value::Str(s) => !s.is_empty(),
             Value::List(l) => !l.is_empty(),
             Value::Map(m) => !m.is_empty(),
-            Value::Secret(_) => true,
+            Value::BigInt(_) | Value::Temporal(_) | Value::Secret(_) => true,
         }
     }
 
     /// Returns the type name for messages: `string`, `list`, …
     pub fn type_name(&self) -> &'static str {
         match self.reveal() {
-            big if big.as_big_integer().is_some() => "integer",
             Value::Null => "null",
             Value::Bool(_) => "boolean",
-            Value::Int(_) => "integer",
+            Value::Int(_) | Value::BigInt(_) => "integer",
             Value::Float(_) => "number",
-            Value::Str(_) => "string",
+            Value::Str(_) | Value::Temporal(_) => "string",
             Value::List(_) => "list",
             Value::Map(_) => "dictionary",
             Value::Unknown(_) => "unknown",
@@ -334,7 +343,7 @@ impl Value {
     }
 
     /// Converts to JSON for output. Unknown and secret parts become their placeholders, and keys
-    /// become strings.
+    /// become strings. So do integers beyond 64 bits, which [`Value::exact_json`] keeps.
     pub fn to_json(&self) -> serde_json::Value {
         use serde_json::Value as J;
         match self {
@@ -342,12 +351,11 @@ impl Value {
             Value::Bool(b) => J::Bool(*b),
             Value::Int(i) => J::from(*i),
             Value::Float(f) => serde_json::Number::from_f64(*f).map_or(J::Null, J::Number),
-            Value::Str(s) => {
-                match self.as_big_integer().and_then(|digits| digits.parse::<u64>().ok()) {
-                    Some(unsigned) => J::from(unsigned),
-                    None => J::String(s.to_string()),
-                }
+            Value::BigInt(digits) => {
+                digits.parse::<u64>().map_or_else(|_| J::from(&**digits), J::from)
             }
+            Value::Str(s) => J::from(&**s),
+            Value::Temporal(temporal) => J::from(&*temporal.text),
             Value::List(l) => J::Array(l.iter().map(Value::to_json).collect()),
             Value::Map(m) => {
                 J::Object(m.iter().map(|(k, v)| (k.to_string(), v.to_json())).collect())
@@ -365,7 +373,9 @@ impl PartialEq for Value {
         match (self.reveal(), other.reveal()) {
             (Value::Null, Value::Null) => true,
             (Value::Int(a), Value::Int(b)) => a == b,
+            (Value::BigInt(a), Value::BigInt(b)) => a == b,
             (Value::Str(a), Value::Str(b)) => a == b,
+            (a @ (Value::Str(_) | Value::Temporal(_)), b) => a.as_str() == b.as_str(),
             (Value::List(a), Value::List(b)) => a == b,
             (Value::Map(a), Value::Map(b)) => a == b,
             (Value::Unknown(a), Value::Unknown(b)) => a == b,
@@ -389,9 +399,9 @@ impl Value {
             (Value::Bool(a), Value::Bool(b)) => a == b,
             (Value::Int(a), Value::Int(b)) => a == b,
             (Value::Float(a), Value::Float(b)) => a.to_bits() == b.to_bits(),
-            (Value::Str(a), Value::Str(b)) => {
-                a == b && self.as_big_integer() == other.as_big_integer()
-            }
+            (Value::BigInt(a), Value::BigInt(b)) => a == b,
+            (Value::Str(a), Value::Str(b)) => a == b && a.is_verbatim() == b.is_verbatim(),
+            (Value::Temporal(a), Value::Temporal(b)) => a == b,
             (Value::Unknown(a), Value::Unknown(b)) => a == b,
             (Value::List(a), Value::List(b)) => {
                 Arc::ptr_eq(a, b)
@@ -426,7 +436,9 @@ impl Hash for Value {
     fn hash<H: Hasher>(&self, state: &mut H) {
         match self.reveal() {
             // Hash like `str`, so that `map.get("name")` finds it.
-            Value::Str(s) => s.as_ref().hash(state),
+            Value::Str(s) => s.hash(state),
+            Value::Temporal(temporal) => temporal.text.hash(state),
+            Value::BigInt(digits) => digits.hash(state),
             Value::List(l) => l.hash(state),
             Value::Map(m) => m.len().hash(state),
             Value::Unknown(what) => what.hash(state),
@@ -485,7 +497,7 @@ impl From<&str> for Value {
 }
 impl From<String> for Value {
     fn from(s: String) -> Value {
-        Value::Str(Arc::from(s))
+        Value::Str(s.into())
     }
 }
 impl From<Map> for Value {

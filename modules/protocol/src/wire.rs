@@ -1,39 +1,46 @@
-//! The messages between the controller and its agent. They are not part of the public API: both
-//! sides are built from the same sources, so any message may change.
+//! The messages between the controller and its agent. Both sides are built from the same sources, so
+//! any message may change. Types that hosts also store say so.
 //!
-//! They are sent as [`frames`](crate::messages::frames) over the agent's stdin and stdout. File
-//! content is referenced by its digest and sent only on request.
+//! They are sent as [`frames`] over the agent's stdin and stdout. File content is referenced by its
+//! digest and sent only on request.
 
+pub mod bytes;
 mod codec;
 mod encoded;
+pub mod frames;
 mod handlers;
 mod live_output;
+mod lock;
 mod request;
+mod response;
 
 use crate::change::Change;
-use crate::ledger::{Ledger, Run};
-use crate::messages::{
-    AppliedPlanRecord, JournalStep, LockResponse, PackageFiles, PendingHandler, Response,
-    RollbackState, RunIdentity, SmallBlob, Status, UndeclaredResources, bytes,
-};
+use crate::ledger::{Run, TaskOwner};
 pub use encoded::Encoded;
-pub use handlers::{HandlerOwner, HandlerQuery, Notification, Notifier};
+pub use handlers::{HandlerOwner, HandlerQuery, Notification, Notifier, PendingHandler};
 pub use live_output::{LiveOutput, OutputLines};
+pub use lock::{LockResponse, OrphanedAgent, RunIdentity};
 pub use request::{
-    Inspection, LedgerQuery, LockoutProtection, Mode, Notifications, Operation, Permission,
-    Planning, ProcessSettings, Recording, Request, Secrecy, Secrets, Session,
+    Inspection, JobSettings, JournalStep, LedgerQuery, LockoutProtection, Mode, Notifications,
+    Operation, Permission, Planning, ProcessSettings, QueuePosition, Recording, Request,
+    RollbackTimer, Secrecy, Secrets, Session,
 };
-use serde::de::DeserializeOwned;
+pub use response::{InterruptedStepState, Response, Status};
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
-pub use crate::compat::wire as released;
+/// The version of both sides. The controller only works with an agent of the same version.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+/// The maximum number of bytes kept from each of a program's two output streams.
+pub const OUTPUT_LIMIT: usize = 64 << 20;
+/// The heartbeat interval of a run that has locked a host.
+pub const LOCK_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
+/// The maximum size in bytes of a blob that is sent in a batch.
+pub const MAX_BATCHED_BLOB_BYTES: u64 = 64 << 10;
 
 /// A message from the controller to an agent.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum ToAgent {
-    /// The controller's first message, which has no response. Without it, the agent expects the
-    /// released messages.
-    Begin,
     /// Run a module, or another operation.
     Run(Box<Request>),
     /// A chunk of content that the agent requested.
@@ -89,8 +96,6 @@ pub enum ToAgent {
     Resume(Encoded),
     /// The response to `NeedLaterPackages`.
     LaterPackages(Vec<String>),
-    /// Return the file lists of these installed packages immediately. Only released controllers ask.
-    FindPackageFiles(Vec<String>),
     /// The response to `ClaimArchives`: the keys of the archives that this agent is to read.
     ClaimedArchives(Vec<String>),
     /// The response to `NeedArchive`; `None` if the agent that claimed it could not read it.
@@ -146,10 +151,7 @@ pub enum ToAgent {
     PredictLockout,
     /// Immediately roll back the changes to login access that the run with this ID has made.
     RollBackAccess(String),
-    /// Return the resources that would no longer be declared if this run ended now.
-    FindUndeclared(Run),
-    /// Return only the project and host [`names`](UndeclaredResources::names) under which the
-    /// ledger has tasks.
+    /// Return the project and host names under which the ledger has tasks.
     FindTaskOwners,
     /// Record that a saved plan is being applied, which must not happen twice.
     RecordPlanUse {
@@ -173,8 +175,6 @@ pub enum ToAgent {
         /// Its new name; `None` to remove it.
         to: Option<String>,
     },
-    /// Return the ledger.
-    ReadLedger,
     /// Do not start any more requests that were sent ahead of their turn.
     HoldPipelinedRequests,
     /// A heartbeat from the run that has locked this host.
@@ -200,7 +200,7 @@ pub enum FromAgent {
     /// The first message, sent when the agent has started.
     Hello(Hello),
     /// A request has finished.
-    Done(Completion),
+    Done(Response),
     /// The agent is exiting because of an internal error. The running request fails, and no other
     /// request has been started.
     Aborting,
@@ -236,8 +236,6 @@ pub enum FromAgent {
     },
     /// A plan can resolve the packages of later tasks together with those of the current one.
     NeedLaterPackages,
-    /// The response to `FindPackageFiles`.
-    PackageFiles(Vec<PackageFiles>),
     /// A plan needs the package archives with these keys, and offers to read them for all hosts.
     ClaimArchives(Vec<String>),
     /// The key and the contents of a claimed archive, or `None` if it cannot be read.
@@ -273,14 +271,7 @@ pub enum FromAgent {
     Locked(LockResponse, Option<OrphanedAgent>),
     /// The response to `CollectResults`. The requests without a result have not run. `None` if that
     /// agent is gone, so that nobody can tell.
-    CollectedResults(Option<Vec<Completion>>),
-    /// The response to `ReadLedger`.
-    Ledger {
-        /// The ledger of the agent's user, or its path and the error if it cannot be read.
-        ledger: Result<Ledger, String>,
-        /// True if root also has a ledger on the host, which this user cannot read.
-        root_has_ledger: bool,
-    },
+    CollectedResults(Option<Vec<Response>>),
     /// The response to `RecordPlanUse`: when and by whom the plan was already applied, if it was,
     /// or an error.
     PlanUseRecorded(Result<Option<String>, String>),
@@ -291,49 +282,33 @@ pub enum FromAgent {
     ProjectRenamed(Result<usize, String>),
     /// The response to `FindTaskOwners`.
     TaskOwners {
-        /// The user, and the project and host names.
-        names: UndeclaredResources,
+        /// The project and host names.
+        names: Vec<TaskOwner>,
         /// The sources of each inventory that they have tasks from.
-        inventories: Vec<(crate::ledger::TaskOwner, Vec<String>)>,
+        inventories: Vec<(TaskOwner, Vec<String>)>,
         /// The last run of each project, host name and inventory.
         last_runs: Encoded,
     },
-    /// The response to `FindUndeclared`.
-    Undeclared(UndeclaredResources),
     /// The response to `TakeOverlay`.
     Overlay(#[serde(with = "bytes")] Vec<u8>),
 }
 
-/// An agent that has lost its controller, and is still running a program.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OrphanedAgent {
-    /// Its process ID. SIGTERM ends the agent and the program.
-    pub pid: u32,
-    /// The program, without secrets.
-    pub program: String,
-}
-
-/// An agent's handshake. The agent sends it before it can know which messages the controller uses,
-/// so the encoded field names are those of the released handshake.
+/// An agent's handshake. Every field has a default, so that the controller can report the version of
+/// any agent.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Hello {
-    /// The agent's [`VERSION`](crate::messages::VERSION).
+    /// The agent's [`VERSION`].
     pub version: String,
-    /// False for an agent of a release that predates these messages.
-    pub supports_wire: bool,
     /// Its process ID.
     pub pid: u32,
     /// The user that it runs as.
     pub user: String,
     /// Handlers that earlier runs notified as this user and that have not run.
-    #[serde(rename = "owed")]
     pub pending_handlers: Vec<PendingHandler>,
     /// Identifies the agent's file system, to distinguish it from those of other machines.
-    #[serde(rename = "tree")]
     pub file_system_id: String,
     /// The result of taking the lock, if the agent was started with a run identity.
-    #[serde(rename = "claimed")]
     pub lock_response: Option<LockResponse>,
     /// Notices for the user about the state stored on the host.
     pub notices: Vec<String>,
@@ -342,10 +317,9 @@ pub struct Hello {
 impl Hello {
     /// Creates the handshake of an agent of this build that has nothing to report.
     pub fn new(user: String, file_system_id: String) -> Hello {
-        let version = crate::messages::VERSION.to_owned();
         Hello {
-            version,
-            supports_wire: true,
+            version: VERSION.to_owned(),
+
             pid: std::process::id(),
             user,
             file_system_id,
@@ -354,51 +328,34 @@ impl Hello {
     }
 }
 
-/// The result of a [`Request`].
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Completion {
-    /// The part that every operation has, and that the journal stores.
-    pub response: Response,
-    /// The answer to a [`LedgerQuery`]. A query that has failed may have a partial answer.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub answer: Option<Encoded>,
-    /// Why no undo data was kept, although the request asked for it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub undo_failure: Option<String>,
-    /// True if only the agent's memory has what the request has declared, so a reboot would lose it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_unjournalled: bool,
-    /// True if the response rests on changes that earlier tasks have only planned.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub uses_planned_state: bool,
-    /// True if `--observe` has seen the task's command write.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_observed_write: bool,
-    /// In a plan, the removals that the task declares, but whose targets are missing.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub idle_removals: Vec<crate::change::Change>,
-    /// See [`Planning::reports_present_changes`]. `None` if the module fails on the host as it is.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub present_changes: Option<Vec<Change>>,
+/// A complete small blob.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SmallBlob {
+    /// Its digest in hex.
+    pub hash: String,
+    /// The bytes.
+    #[serde(with = "bytes")]
+    pub data: Vec<u8>,
 }
 
-impl From<Response> for Completion {
-    fn from(response: Response) -> Completion {
-        Completion { response, ..Completion::default() }
-    }
+/// A host's record of an applied saved plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppliedPlanRecord {
+    /// The start time in RFC 3339 format, in UTC.
+    pub when: String,
+    /// Who applied it; empty if that was not recorded.
+    pub by: String,
+    /// True if it was applied completely, on all of its hosts.
+    pub whole: bool,
 }
 
-impl Completion {
-    /// Returns the answer to a ledger query.
-    ///
-    /// # Errors
-    /// The ledger cannot be read, or a removal has failed.
-    pub fn ledger_answer<T: DeserializeOwned>(&self) -> Result<T, String> {
-        match (&self.response.status, &self.answer) {
-            (Status::Failed(failure), _) => Err(failure.message.clone()),
-            (Status::Unknown(why), _) => Err(why.clone()),
-            (_, Some(answer)) => answer.decode(),
-            (_, None) => Err("the agent did not answer a query about the ledger".to_owned()),
-        }
-    }
+/// The state of a rollback timer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RollbackState {
+    /// It is armed.
+    Armed,
+    /// It was disarmed, so the changes are kept.
+    Disarmed,
+    /// It expired, and these resources were restored.
+    PutBack(Vec<String>),
 }

@@ -3,11 +3,11 @@
 //! All output treats a withheld value as a secret. Its fingerprint is that of the plain value, so
 //! the verification of a plan does not depend on what the plan shows.
 
-use crate::change::{Change, DIRECTORY_CONTENTS_FIELD, Field};
+use crate::change::{Change, Field};
+use crate::kind::DIRECTORY_CONTENTS_FIELD;
 pub use crate::model::text::NOT_SHOWN;
 use crate::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
-use crate::value::Value;
-use crate::value::private_keys;
+use crate::value::{Value, private_keys};
 
 /// The return value with which `slurp` marks the content of a private file. The controller removes it.
 pub const PRIVATE_CONTENT_MARKER: &str = "_is_private";
@@ -47,7 +47,11 @@ pub fn withhold_lines(text: &str, show: impl Fn(&str) -> String) -> Value {
 pub fn withhold_strings(value: &Value, declared: &str) -> Value {
     fn shown(value: &Value, declared: &str) -> Value {
         match value {
-            Value::Str(text) if !declared.contains(&**text) => NOT_SHOWN.into(),
+            _ if let Some(text) = value.scalar_text()
+                && !declared.contains(text) =>
+            {
+                NOT_SHOWN.into()
+            }
             Value::List(items) => Value::list(items.iter().map(|item| shown(item, declared))),
             Value::Map(entries) => Value::map(entries.iter().map(|(key, item)| {
                 let key = key.to_string();

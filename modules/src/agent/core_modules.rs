@@ -50,7 +50,7 @@ pub(super) fn can_handle(request: &Request) -> bool {
         }
         Operation::QueryLedger(query) => !query.needs_full_agent,
         Operation::JournalOnly => true,
-        Operation::InjectDrift(_) | Operation::Inspect(_) | Operation::PruneTask(_) => false,
+        Operation::StartJob(_) | Operation::InjectDrift { .. } | Operation::Inspect(_) => false,
     }
 }
 
@@ -67,7 +67,6 @@ mod tests {
             ("systemd_service", "a", true),
             ("apt", "https://example.org/a.deb", false),
             ("docker_container", "a", false),
-            (host::processes::background::ASYNC_WRAPPER_MODULE, "a", false),
         ] {
             let args = [("deb".into(), argument.into())].into_iter().collect();
             assert_eq!(

@@ -112,7 +112,7 @@ impl Forwarder<'_> {
         self.link.lose();
         while let Some(description) = self.link.unfinished_request() {
             tracing::debug!("the connection is lost; the running request continues");
-            host::unstable::hold_run_lock_as_orphan(&description);
+            host::state::run_lock::hold_as_orphan(&description);
             // Another thread may report the same loss again. Nobody is left to receive any other error.
             let _ = self.forward_events(&mut MessageWriter::new(io::sink()));
         }
@@ -128,5 +128,5 @@ fn report_abort(
 ) -> io::Result<()> {
     // Send this first, so that the controller sends no further requests to this agent.
     output.send(FromAgent::Aborting)?;
-    output.send(FromAgent::Done(failure_response(id, failure, Vec::new()).into()))
+    output.send(FromAgent::Done(failure_response(id, failure, Vec::new())))
 }

@@ -3,13 +3,12 @@
 use super::ModuleLookup;
 use super::work::run_module;
 use contract::module::Foresight;
-use host::Host;
 use host::overlay::creators::HostObject;
+use host::{Host, ModuleRun};
 use protocol::change::{Action, Change, Field};
-use protocol::messages::{Response, Status};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use protocol::wire::{Inspection, Mode, Request};
+use protocol::wire::{Inspection, Mode, Request, Response, Status};
 use std::time::Duration;
 
 pub(super) fn answer(
@@ -43,21 +42,24 @@ fn inspect(
     inspection: &Inspection,
     timeout: Option<Duration>,
 ) -> Response {
-    host.begin_module_run(false, request.process.environment.clone());
-    host.set_python_candidates(request.process.python_candidates.clone());
-    host.secret = request.secrecy.has_secrets;
-    if let Some(timeout) = timeout {
-        host.set_timeout(timeout);
-    }
-    if matches!(request.mode, Mode::Check { .. }) {
-        host.enter_check_mode();
+    let is_about_present = matches!(inspection, Inspection::PresentChanges);
+    let is_check_only = is_about_present || matches!(request.mode, Mode::Check { .. });
+    host.begin_module_run(ModuleRun {
+        is_check_only,
+        environment: request.process.environment.clone(),
+        python_candidates: request.process.python_candidates.clone(),
+        timeout,
+        has_secrets: request.secrecy.has_secrets,
+        // A running service keeps adding files to its directories.
+        summarises_trees: is_about_present,
+        ..ModuleRun::default()
+    });
+    if is_check_only {
+        host.clear_overlay();
     }
     let mut read_only_result = None;
     let result = match inspection {
         Inspection::PresentChanges => {
-            host.enter_check_mode();
-            // A running service keeps adding files to its directories.
-            host.summarise_trees();
             run_module(find, host, &request.module, &request.args).map(|outcome| {
                 // The registry would link every module into the core agent.
                 let only_reads =
@@ -78,7 +80,7 @@ fn inspect(
         }
     };
     let (mut changes, warnings) = (host.finish_module_run(), host.take_warnings());
-    if matches!(inspection, Inspection::PresentChanges) {
+    if is_about_present {
         changes.extend(read_only_result.map(result_as_change));
         changes.iter_mut().flat_map(|change| &mut change.fields).for_each(keep_only_old_value);
     }

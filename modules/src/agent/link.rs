@@ -10,9 +10,8 @@
 
 use super::Event;
 use super::contents::Delivery;
-use host::unstable::abstract_socket_address;
-use protocol::messages::{self, QueuePosition};
-use protocol::wire::{Completion, Request};
+use host::abstract_socket_address;
+use protocol::wire::{self, QueuePosition, Request, Response};
 use serde::{Deserialize, Serialize};
 use std::io::{self, Write};
 use std::os::unix::net::{SocketAddr, UnixListener, UnixStream};
@@ -46,7 +45,7 @@ struct State {
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct KeptResults {
     token: String,
-    pub(super) completions: Vec<Completion>,
+    pub(super) responses: Vec<Response>,
     /// The most recent step that failed, after which speculative requests are refused.
     pub(super) last_failed: Option<QueuePosition>,
 }
@@ -105,14 +104,14 @@ impl Link {
     /// lost.
     pub(super) fn end_request(
         &self,
-        completion: &Completion,
+        response: &Response,
         last_failed: Option<QueuePosition>,
     ) -> bool {
         let mut state = self.state();
         // Any other request may have been cut short, and its successor repeats it.
         let is_complete = !state.is_lost || state.unfinished.is_some() && !state.has_missed_answer;
         if let Some(kept) = state.kept.as_mut().filter(|_| is_complete) {
-            kept.completions.push(completion.clone());
+            kept.responses.push(response.clone());
             kept.last_failed = last_failed;
         }
         state.unfinished = None;
@@ -123,7 +122,7 @@ impl Link {
     /// Starts keeping results under a token, and discards those that the controller has received.
     pub(super) fn keep_results(self: &Arc<Self>, token: String, answered_below: u64) {
         if let Some(kept) = &mut self.state().kept {
-            return kept.completions.retain(|done| done.response.id >= answered_below);
+            return kept.responses.retain(|done| done.id >= answered_below);
         }
         self.restore(KeptResults { token, ..KeptResults::default() });
     }
@@ -155,7 +154,7 @@ impl Link {
             let Some(kept) = state.unwrap_or_else(PoisonError::into_inner).kept.clone() else {
                 return;
             };
-            match messages::encode(&kept).and_then(|frame| successor.write_all(&frame)) {
+            match wire::frames::encode(&kept).and_then(|frame| successor.write_all(&frame)) {
                 Ok(()) => return self.close(),
                 Err(error) => tracing::debug!(%error, "the successor has lost its connection too"),
             }
@@ -180,7 +179,7 @@ pub(super) fn collect_results(token: &str) -> io::Result<KeptResults> {
     if !is_own_user(&predecessor) {
         return Err(io::ErrorKind::PermissionDenied.into());
     }
-    messages::read_frame(&mut predecessor)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
+    wire::frames::read_frame(&mut predecessor)?.ok_or_else(|| io::ErrorKind::UnexpectedEof.into())
 }
 
 fn address(token: &str) -> io::Result<SocketAddr> {

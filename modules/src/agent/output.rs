@@ -59,12 +59,10 @@ fn encode_frame(message: FromAgent) -> io::Result<Vec<u8>> {
         (Err(error), FromAgent::Done(done)) if error.kind() == io::ErrorKind::InvalidData => {
             let failure = Failure::new(format!("the module's result is too large to send: {error}"))
                 .hint("the changes were not rolled back; make the command write its output to a file instead");
-            let (id, changes) = (done.response.id, done.response.changes);
-            FromAgent::Done(failure_response(id, failure.clone(), changes).into())
+            let (id, changes) = (done.id, done.changes);
+            FromAgent::Done(failure_response(id, failure.clone(), changes))
                 .to_frame()
-                .or_else(|_| {
-                    FromAgent::Done(failure_response(id, failure, Vec::new()).into()).to_frame()
-                })
+                .or_else(|_| FromAgent::Done(failure_response(id, failure, Vec::new())).to_frame())
         }
         (frame, _) => frame,
     }

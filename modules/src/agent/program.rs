@@ -46,7 +46,7 @@ fn run(name: &str, command: impl FnOnce(&[&str]) -> Option<ExitCode>) -> ExitCod
     command(&args.iter().map(String::as_str).collect::<Vec<_>>()).unwrap_or_else(|| {
         eprintln!(
             "This is the {name} of engine {}. `engine` starts it on hosts; it is not run by hand.",
-            protocol::messages::VERSION
+            protocol::wire::VERSION
         );
         ExitCode::FAILURE
     })

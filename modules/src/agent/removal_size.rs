@@ -1,7 +1,7 @@
 //! Counts the files that a planned removal would delete, so that a reviewer sees its size.
 
 use protocol::change::{Action, Change, Field};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::protection::{FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD, removed_home};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) fn add_file_counts(changes: &mut [Change]) {
     let deadline = Instant::now() + COUNT_TIMEOUT;
     for change in changes.iter_mut().filter(|change| change.action == Action::Delete) {
-        let directory = (Kind::of(&change.kind) == Kind::Directory).then_some(change.name.as_str());
+        let directory = (change.kind.get() == Kind::Directory).then_some(change.name.as_str());
         let Some(directory) = directory.or_else(|| removed_home(change)) else { continue };
         let (count, is_complete) = count_files(Path::new(directory), deadline);
         if count > 0 {
@@ -65,7 +65,7 @@ mod tests {
         std::fs::create_dir_all(root.join("a/b")).unwrap();
         std::fs::write(root.join("a/b/file"), "").unwrap();
         std::os::unix::fs::symlink("/usr", root.join("link")).unwrap();
-        let mut changes = [Change::new(Action::Delete, "directory", root.to_string_lossy())];
+        let mut changes = [Change::new(Action::Delete, Kind::Directory, root.to_string_lossy())];
         add_file_counts(&mut changes);
         let field = &changes[0].fields[0];
         assert_eq!((field.name.as_str(), &field.before), (FILE_COUNT_FIELD, &Value::Int(2)));

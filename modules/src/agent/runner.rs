@@ -8,21 +8,19 @@ use super::{
     Event, ModuleLookup, RunningStep, announcement, core_modules, shutdown, suspension,
     try_lock_host,
 };
-use host::Host;
 use host::files::sync_directories;
-use host::ledger::ModuleRegistry;
-use host::rollback;
-use host::state::{applied_plans, journal, ledger_file, pending_handlers, run_lock, store};
-use host::unstable::{handle_handler_query, orphaned_lock_holder};
-use protocol::messages::{QueuePosition, Response, Status};
-use protocol::wire::{FromAgent, Request, ToAgent};
+use host::ledger::{ModuleRegistry, handle_handler_query};
+use host::state::run_lock::orphaned_holder;
+use host::state::{applied_plans, journal, pending_handlers, run_lock, store};
+use host::{Host, rollback};
+use protocol::wire::{FromAgent, QueuePosition, Request, Response, Status, ToAgent};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, sync_channel};
 use std::time::{Duration, Instant};
-use system::unstable::{queued_packages, wait_for_queued_installs};
+use system::packages::{queued_packages, wait_for_queued_installs};
 
 /// The state of the runner thread.
 #[derive(Default, Serialize, Deserialize)]
@@ -129,16 +127,19 @@ pub(super) fn process_messages(
                     request = request.id,
                     "refused a speculative request: an earlier one failed or the run is stopping"
                 );
-                Event::send(FromAgent::Done(
-                    Response { id: request.id, status: Status::Refused, ..Response::default() }
-                        .into(),
-                ))
+                Event::send(FromAgent::Done(Response {
+                    id: request.id,
+                    status: Status::Refused,
+                    ..Response::default()
+                }))
             }
             ToAgent::Run(request) if let Some(failure) = fetch_failure => {
                 last_failed = request.queue_position.or(last_failed);
-                Event::send(FromAgent::Done(
-                    work::failure_response(request.id, failure, Vec::new()).into(),
-                ))
+                Event::send(FromAgent::Done(work::failure_response(
+                    request.id,
+                    failure,
+                    Vec::new(),
+                )))
             }
             ToAgent::Run(request) => {
                 if request.process.renews_session {
@@ -147,7 +148,7 @@ pub(super) fn process_messages(
                         return;
                     }
                 }
-                host::unstable::enter_session(
+                host::processes::enter_session(
                     request.process.session.as_deref().or(renewed.session.as_deref()),
                 );
                 announcement::begin_request(request.announces_change);
@@ -195,16 +196,15 @@ pub(super) fn process_messages(
                     let _ = event_sender.send(Event::send(FromAgent::Output(id, lines)));
                 });
                 let started = Instant::now();
+                records.collect_jobs(&mut host);
                 super::log::set_muted(request.secrecy.has_secrets);
-                let completion = match &request.operation {
+                let response = match &request.operation {
                     protocol::wire::Operation::Inspect(inspection) => {
                         super::inspection::answer(find, &mut host, &request, inspection, timeout)
-                            .into()
                     }
                     _ => handle_request(find, &mut host, *request, timeout, &mut records),
                 };
                 children.report_output(None, drop);
-                let response = &completion.response;
                 super::log::set_muted(false);
                 tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
                 shutdown::set_step_in_progress(false);
@@ -212,7 +212,7 @@ pub(super) fn process_messages(
                 if has_failed {
                     last_failed = queue_position.or(last_failed);
                 }
-                if !link.end_request(&completion, last_failed) {
+                if !link.end_request(&response, last_failed) {
                     // The host's temporary directories must go before the process exits.
                     drop(host);
                     let _ = events.send(Event::FinishedWithoutConnection);
@@ -224,9 +224,9 @@ pub(super) fn process_messages(
                     return;
                 }
                 waiting.extend(jobs.try_iter());
-                match can_batch(response, live, waiting.front()) {
-                    true => Event::SendBatched(Box::new(FromAgent::Done(completion))),
-                    false => Event::send(FromAgent::Done(completion)),
+                match can_batch(&response, live, waiting.front()) {
+                    true => Event::SendBatched(Box::new(FromAgent::Done(response))),
+                    false => Event::send(FromAgent::Done(response)),
                 }
             }
             ToAgent::RecordRunEnd { run, has_succeeded } => {
@@ -282,23 +282,15 @@ pub(super) fn process_messages(
                 let _ = applied_plans::mark_fully_applied(&plan);
                 continue;
             }
-            ToAgent::FindTaskOwners => Event::send(host::unstable::task_owners(user)),
-            ToAgent::FindUndeclared(run) => {
-                let executed_tasks = records.ledger.as_version1(&mut records.journal, &run);
-                Event::send(FromAgent::Undeclared(ledger_file::undeclared(
-                    user,
-                    &run,
-                    executed_tasks,
-                )))
-            }
-            ToAgent::RenameProject { project, to } => {
-                Event::send(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref())))
-            }
+            ToAgent::FindTaskOwners => Event::send(host::ledger::task_owners()),
+            ToAgent::RenameProject { project, to } => Event::send(FromAgent::ProjectRenamed(
+                host::ledger::rename_project(&project, to.as_deref()),
+            )),
             ToAgent::Lock(claim) => {
                 let lock_answer = try_lock_host(&claim);
                 rollback::access::expect_heartbeats();
                 records.journal.claim = Some(claim);
-                let orphan = lock_answer.holder.as_ref().and_then(|_| orphaned_lock_holder());
+                let orphan = lock_answer.holder.as_ref().and_then(|_| orphaned_holder());
                 Event::send(FromAgent::Locked(lock_answer, orphan))
             }
             ToAgent::CollectResults(token) => {
@@ -306,12 +298,8 @@ pub(super) fn process_messages(
                     .inspect_err(|error| tracing::debug!(%error, "the previous agent is gone"))
                     .ok();
                 last_failed = kept.as_ref().and_then(|kept| kept.last_failed);
-                Event::send(FromAgent::CollectedResults(kept.map(|kept| kept.completions)))
+                Event::send(FromAgent::CollectedResults(kept.map(|kept| kept.responses)))
             }
-            ToAgent::ReadLedger => Event::send(FromAgent::Ledger {
-                ledger: ledger_file::read(),
-                root_has_ledger: ledger_file::is_kept_by_root(),
-            }),
             ToAgent::QueryHandlers(query) => {
                 Event::send(FromAgent::Handlers(handle_handler_query(&query)))
             }
@@ -357,8 +345,7 @@ pub(super) fn process_messages(
                 let _ = events.send(Event::Stopped);
                 return;
             }
-            ToAgent::Begin
-            | ToAgent::FullAgent { .. }
+            ToAgent::FullAgent { .. }
             | ToAgent::NoFullAgent(_)
             | ToAgent::Approval(_)
             | ToAgent::Proceed
@@ -370,7 +357,6 @@ pub(super) fn process_messages(
             | ToAgent::SmallBlobs(_)
             | ToAgent::ClaimedArchives(_)
             | ToAgent::Archive(_)
-            | ToAgent::FindPackageFiles(_)
             | ToAgent::RollBackAccess(_)
             | ToAgent::HoldPipelinedRequests
             | ToAgent::KeepResults { .. }

@@ -9,7 +9,7 @@ use std::io;
 /// Returns the response to `Suspend`. The journal is left out: the next agent reads it from the
 /// user's home, which may have moved by then.
 pub(super) fn suspend(mut host: Host, records: &RunRecords, lock_holder: Option<u32>) -> FromAgent {
-    lock_holder.into_iter().for_each(host::unstable::lend_run_lock);
+    lock_holder.into_iter().for_each(host::state::run_lock::lend_to);
     let overlay = host.export_overlay();
     let state = (host.into_handover(), &records.ledger, records.journal.written_files());
     FromAgent::Suspended { state: Encoded::new(&state), overlay }

@@ -1,14 +1,14 @@
 //! Tests the agent over pipes, with purpose-built modules.
 
+use super::work::failure_response;
 use super::*;
 use contract::module::Effects;
 use host::Command;
 use host::files::{Content, DesiredPath, Entry};
-use protocol::messages::{QueuePosition, Response, Status};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use protocol::wire::ProcessSettings;
-use protocol::wire::{Completion, Mode, Permission, Request};
+use protocol::wire::{Mode, Permission, ProcessSettings, QueuePosition, Request, Response, Status};
 use std::io::{PipeReader, PipeWriter};
 use std::path::Path;
 
@@ -72,7 +72,7 @@ fn find(name: &str) -> Option<&'static Module> {
             for number in 0..5000 {
                 host.record_change(protocol::change::Change::new(
                     protocol::change::Action::Create,
-                    "file",
+                    Kind::File,
                     format!("/{number}"),
                 ));
                 host.stream_changes();
@@ -86,7 +86,7 @@ fn find(name: &str) -> Option<&'static Module> {
         module("break", |_, _| panic!("at the seams")),
         module("shrug", |_, _| Err(ModuleError::Unknown("who knows".into()))),
         module("much", |_, _| {
-            Ok(Outcome::new().with("text", "x".repeat(protocol::messages::FRAME_LIMIT)))
+            Ok(Outcome::new().with("text", "x".repeat(protocol::wire::frames::FRAME_LIMIT)))
         }),
     ];
     MODULES.iter().find(|m| m.name == name)
@@ -124,12 +124,12 @@ impl FakeController {
                 panics_are_fatal,
             )
         });
-        let hello = protocol::messages::read_frame(&mut from_agent).expect("a message");
+        let hello = protocol::wire::frames::read_frame(&mut from_agent).expect("a message");
         assert!(matches!(hello, Some(FromAgent::Hello(Hello { user, .. })) if !user.is_empty()));
         FakeController { to_agent, from_agent, agent }
     }
     fn send(&mut self, message: &ToAgent) {
-        protocol::messages::write_frame(&mut self.to_agent, message).expect("sent");
+        protocol::wire::frames::write_frame(&mut self.to_agent, message).expect("sent");
     }
     fn send_task(&mut self, module: &str, args: &[(&str, &str)], live: bool, timeout: u64) {
         self.request(module, args, mode(live), timeout);
@@ -147,13 +147,13 @@ impl FakeController {
         })));
     }
     fn receive(&mut self) -> FromAgent {
-        protocol::messages::read_frame(&mut self.from_agent)
+        protocol::wire::frames::read_frame(&mut self.from_agent)
             .expect("a message")
             .expect("not the end")
     }
     fn receive_response(&mut self) -> Response {
         match self.receive() {
-            FromAgent::Done(completion) => completion.response,
+            FromAgent::Done(response) => response,
             other => panic!("{other:?}"),
         }
     }
@@ -181,7 +181,7 @@ fn consecutive_responses_share_one_write() {
             Ok(())
         }
     }
-    let done = |id| Box::new(FromAgent::Done(Response { id, ..Response::default() }.into()));
+    let done = |id| Box::new(FromAgent::Done(Response { id, ..Response::default() }));
     let (to_main, events) = channel();
     for event in [
         Event::SendBatched(done(1)),
@@ -208,7 +208,7 @@ fn consecutive_responses_share_one_write() {
 fn responses_are_flushed_on_changes_and_before_programs() {
     let next = |module: &str, live| ToAgent::Run(Box::new(request(module, mode(live))));
     let (quiet, file) = (Response::default(), next("file", true));
-    let change = protocol::change::Change::new(protocol::change::Action::Create, "file", "/a");
+    let change = protocol::change::Change::new(protocol::change::Action::Create, Kind::File, "/a");
     let changed = Response { changes: vec![change], ..Response::default() };
     assert!(
         runner::can_batch(&quiet, true, Some(&file))
@@ -326,10 +326,10 @@ fn fatal_panic_fails_the_running_task() {
     engine.send_task("break", &[], true, 0);
     engine.send_task("echo", &[], true, 0);
     let output: Vec<FromAgent> = std::iter::from_fn(|| {
-        protocol::messages::read_frame(&mut engine.from_agent).ok().flatten()
+        protocol::wire::frames::read_frame(&mut engine.from_agent).ok().flatten()
     })
     .collect();
-    let [FromAgent::Aborting, FromAgent::Done(Completion { response, .. })] = &output[..] else {
+    let [FromAgent::Aborting, FromAgent::Done(response)] = &output[..] else {
         panic!("{output:?}");
     };
     let Status::Failed(failure) = &response.status else { panic!("{response:?}") };
@@ -376,16 +376,6 @@ fn content_is_requested_once_verified_and_cached() {
     engine.send_task("put", &[("path", &at("b")), ("hash", HELLO_HASH)], true, 0);
     assert_eq!(engine.receive_response().changes.len(), 1, "no second question");
     assert_eq!(std::fs::read_to_string(dir.path().join("b")).expect("written"), "hello");
-    engine.stop();
-}
-
-#[test]
-fn package_file_lists_are_delivered_during_a_task() {
-    let mut engine = FakeController::start();
-    engine.send_task("sh", &[("line", "sleep 60")], true, 1);
-    engine.send(&ToAgent::FindPackageFiles(vec!["no-such-package".into()]));
-    assert!(matches!(engine.receive(), FromAgent::PackageFiles(found) if found.is_empty()));
-    assert!(engine.receive_failure().contains("was terminated after 1 s"));
     engine.stop();
 }
 
@@ -487,7 +477,7 @@ fn large_plans_stream_their_changes() {
                     streamed.truncate(after);
                     streamed.extend(changes);
                 }
-                FromAgent::Done(completion) => break completion.response,
+                FromAgent::Done(response) => break response,
                 other => panic!("{other:?}"),
             }
         };

@@ -2,7 +2,7 @@
 
 use contract::module::Module;
 use contract::test_support::ModuleHarness;
-use host::overlay::creators::PossibleEffects;
+use host::overlay::footprint::Footprint;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
 use serde_json::json;
@@ -14,7 +14,7 @@ fn harness() -> ModuleHarness {
     harness
         .host
         .overlay()
-        .add_possible_creator("the package shop", PossibleEffects::Paths([made].into()));
+        .add_step("the package shop", Footprint::Only { paths: [made].into(), has_objects: false });
     harness
 }
 

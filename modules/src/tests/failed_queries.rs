@@ -2,6 +2,7 @@
 
 use super::plan_with_agent;
 use contract::test_support::ModuleHarness;
+use host::ModuleRun;
 use protocol::outcome::ModuleError;
 use serde_json::{Value, json};
 
@@ -77,9 +78,11 @@ fn a_failed_query_fails_the_task() {
             let definition = crate::registry::find(module).unwrap();
             let mut harness = harness_with(program, script);
             let (arguments, environment) = (harness.arguments(&args), harness.environment.clone());
-            harness.host.begin_module_run(live, environment);
             // No earlier task has pending changes that could fix the query.
-            harness.host.is_awaited = false;
+            harness.host.begin_module_run(ModuleRun {
+                is_before_any_change: true,
+                ..ModuleRun::new(live, environment)
+            });
             match (definition.converge)(&arguments, &mut harness.host) {
                 Err(ModuleError::Failed(failure))
                     if failure.message.contains("Permission denied") => {}

@@ -92,7 +92,10 @@ fn null_satisfies_one_of_the_required_arguments() {
     ] {
         let module = find(name).unwrap();
         let refused = (module.check)(&Map::default()).expect_err("none is named");
-        assert_eq!(refused.familiar, Some(format!("one of the following is required: {needs}")));
+        assert_eq!(
+            refused.ansible_message,
+            Some(format!("one of the following is required: {needs}"))
+        );
         let ModuleRunResult { result, changes, .. } =
             harness.run(true, module, serde_json::json!({"name": null}));
         assert!(
@@ -240,10 +243,7 @@ fn a_plan_does_not_fail_for_what_it_cannot_know() {
         let mut harness = ModuleHarness::new();
         let by_itself = changes_or_error(harness.run(false, module, given.clone()));
         let mut harness = ModuleHarness::new();
-        harness
-            .host
-            .overlay()
-            .add_possible_creator("something", host::overlay::creators::PossibleEffects::Anything);
+        harness.host.overlay().add_step("something", host::overlay::footprint::Footprint::Anything);
         let afterwards = harness.run(false, module, given).result;
         let fails = matches!(&afterwards, Err(ModuleError::Failed(_)));
         assert!(

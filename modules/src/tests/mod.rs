@@ -6,7 +6,6 @@ mod laws;
 mod motd;
 mod option_names;
 mod permitted;
-mod released_paths;
 mod removal;
 mod resources;
 mod symlinks;
@@ -16,8 +15,7 @@ mod untrusted_input;
 
 use contract::test_support::ModuleHarness;
 use protocol::change::Change;
-use protocol::messages::Status;
-use protocol::wire::{Mode, Permission, ProcessSettings, Request};
+use protocol::wire::{Mode, Permission, ProcessSettings, Request, Status};
 
 /// Plans a task through the agent, which keeps its effects for later tasks. Returns the failure
 /// message on error.

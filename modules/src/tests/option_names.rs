@@ -121,11 +121,7 @@ fn list_is_complete() {
         row!(system::files::synchronize, &["src", "dest", "link_dest"]),
         row!(system::settings::sysctl, &["name"]),
         row!(system::services::systemd, &["name"]),
-        (
-            &system::services::systemd_unit::MODULE,
-            <system::services::systemd_unit::released::Args as Arguments>::NO_LEADING_DASH,
-            &["name"],
-        ),
+        row!(system::services::systemd_unit, &["name"]),
         row!(system::services::sysvinit, &["name"]),
         row!(system::settings::timezone, &["name"]),
         row!(

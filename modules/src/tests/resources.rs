@@ -4,7 +4,7 @@ use crate::registry::{MODULES, traits};
 use contract::module::{Effects, Foresight, Module};
 use contract::test_support::ModuleHarness;
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::naming::{Effect, NamedResource, Recreation, TaskArguments};
 use protocol::value::Map;
 use std::collections::BTreeSet;
@@ -57,7 +57,7 @@ fn plans_report_the_named_resources_with_declared_fields() {
             let named = named_resources(module, &harness.arguments(&example));
             let changes = harness.run(false, module, example).changes;
             for change in &changes {
-                let kind = Kind::of(&change.kind);
+                let kind = change.kind.get();
                 assert_ne!(kind, Kind::Other, "`{}`: {change:?}", module.name);
                 let has_fields = change.fields.iter().all(|field| kind.has_field(&field.name));
                 assert!(has_fields, "`{}`: {change:?}", module.name);
@@ -67,7 +67,7 @@ fn plans_report_the_named_resources_with_declared_fields() {
             }
             let is_planned = |resource: &NamedResource| {
                 changes.iter().any(|change| {
-                    (change.kind.as_str(), &change.name)
+                    (change.kind.name(), &change.name)
                         == (resource.id.kind_name(), &resource.id.name)
                         && (change.action == Action::Delete) == (resource.effect == Effect::Remove)
                 })

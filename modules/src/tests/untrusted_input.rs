@@ -6,12 +6,13 @@
 
 use certificates::x509::{certificate, crl, csr, public_key};
 use contract::test_support::{ModuleHarness, SeededRandom};
+use host::ModuleRun;
 use host::accounts::{parse_group, parse_passwd};
 use host::clients::zookeeper;
 use host::overlay::Overlay;
-use protocol::messages::{Response, Status, compress_frame, encode, read_frame};
 use protocol::value::Value;
-use protocol::wire::{FromAgent, Mode, Permission, Request, ToAgent};
+use protocol::wire::frames::{compress_frame, encode, read_frame};
+use protocol::wire::{FromAgent, Mode, Permission, Request, Response, Status, ToAgent};
 use serde_json::json;
 use std::io::{self, Read, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -30,7 +31,7 @@ fn plan_module(
     args: &serde_json::Value,
 ) {
     let args = Value::from_json(args).as_map().cloned().unwrap_or_default();
-    harness.host.begin_module_run(false, Vec::new());
+    harness.host.begin_module_run(ModuleRun::default());
     let _ = (module.converge)(&args, &mut harness.host);
     harness.host.finish_module_run();
 }

@@ -1,6 +1,4 @@
 //! The modules that manage a host's operating system, grouped by subject.
-//!
-//! This is an internal crate with no stable interface. Other programs should use `modules`.
 #![cfg_attr(
     test,
     expect(
@@ -11,7 +9,6 @@
 
 pub mod accounts;
 pub mod commands;
-mod compat;
 pub mod facts;
 pub mod files;
 pub mod network;
@@ -21,6 +18,4 @@ pub mod services;
 pub mod settings;
 pub mod source_control;
 pub mod storage;
-#[doc(hidden)]
-pub mod unstable;
 pub mod web;

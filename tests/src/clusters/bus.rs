@@ -238,7 +238,12 @@ impl Bus {
                 Program::engine(trust, &home, &home).run().expect_exit(0);
             }
         }
-        self.start_untrusted(name, args)
+        // Only the controllers know a worker's site.
+        let own_args = args
+            .iter()
+            .position(|arg| *arg == "--site")
+            .map_or(args.to_vec(), |at| [&args[..at], &args[at + 2..]].concat());
+        self.start_untrusted(name, &own_args)
     }
 
     /// Like `start_worker`, but leaves the controllers' files alone.

@@ -166,7 +166,7 @@ fn a_playbook_of_five_modules_keeps_its_chain() {
 #[test]
 #[ignore = "needs test hosts"]
 fn the_loom_playbook_keeps_its_chain() {
-    let adapter = repository_root().join("tests/stand-ins/loom-on-tendermint");
+    let adapter = repository_root().join("tests/hosts/stand-ins/loom-on-tendermint");
     let chain = Chain::new(&tendermint().map_or_else(|| binary_path("loom"), |_| adapter));
     let system = &chain.system;
     let install_tendermint = |index: usize| {

@@ -616,7 +616,7 @@ fn a_cluster_that_only_workers_reach_is_applied_as_by_ssh() {
             .unwrap();
         }
         let line = format!(
-            "{} worker --bus {} --bus-folder /srv/bus --name {name} --site {site}",
+            "{} worker --bus {} --bus-folder /srv/bus --name {name}",
             binary_path("engine").display(),
             bus.url()
         );

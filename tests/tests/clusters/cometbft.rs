@@ -89,7 +89,7 @@ impl Network {
 }
 
 fn release_text(release: u8) -> String {
-    let adapter = repository_root().join("tests/stand-ins/cometbft-on-loom");
+    let adapter = repository_root().join("tests/hosts/stand-ins/cometbft-on-loom");
     format!("{}# {release}\n", std::fs::read_to_string(adapter).unwrap())
 }
 

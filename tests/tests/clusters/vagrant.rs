@@ -189,7 +189,7 @@ fn cometbft_is_tried() {
 
     // The machines cannot download a release, so their image has the stand-in.
     let context = workstation.hosts.root(0).join("root/project/vagrant/docker");
-    let adapter = repository_root().join("tests/stand-ins/cometbft-on-loom");
+    let adapter = repository_root().join("tests/hosts/stand-ins/cometbft-on-loom");
     std::fs::copy(adapter, context.join("release")).unwrap();
     std::fs::copy(binary_path("loom"), context.join("node-program")).unwrap();
     workstation.sh("echo 'COPY release node-program /usr/bin/' >>vagrant/docker/Dockerfile");

@@ -98,7 +98,7 @@ fn a_key_does_only_what_the_controller_allows() {
     bus.trust(&["edge"]);
     let file = bus.path("desk/.config/engine/bus/workers");
     let key = std::fs::read_to_string(&file).unwrap();
-    let _edge = bus.start_untrusted("edge", &["worker", "--site", "prod"]);
+    let _edge = bus.start_untrusted("edge", &["worker"]);
     // Nothing listens on this port, so a worker that is sent the host reports a refused connection.
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     for (role, site, is_sent) in [

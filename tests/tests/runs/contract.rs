@@ -16,7 +16,7 @@ mod resources;
 mod side_paths;
 mod ways;
 
-use modules::module::{Foresight, Module};
+use contract::module::{Foresight, Module};
 use modules::registry::{MODULES, find};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

@@ -9,7 +9,7 @@ use tests::{Hosts, Program};
 fn generated_sequences_keep_them() {
     let output = Command::new("python3")
         .arg("-B")
-        .arg(repository_root().join("tests/plans/guarantees.py"))
+        .arg(repository_root().join("tests/tools/plans/guarantees.py"))
         .args(["--system", "--seeds", "0-39", "--engine"])
         .arg(binary_path("engine"))
         .arg("--hosts-program")

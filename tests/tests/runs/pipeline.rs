@@ -441,7 +441,7 @@ fn seventeen_days_of_a_small_team() {
 
     // Day 17: the history shows a single project, whatever the clones were named.
     let history: serde_json::Value =
-        serde_json::from_str(&team.run_in_clone(&["history", "--json"]).expect_exit(0).out)
+        serde_json::from_str(&team.run_in_clone(&["history", "--format=json"]).expect_exit(0).out)
             .unwrap();
     let projects_of = |host: &str| {
         history[host]

@@ -80,7 +80,7 @@ fn services_accounts_and_system_settings_are_restored() {
     let original = hosts.sh(0, STATE_SCRIPT);
     engine(&["apply", "--yes"]).expect_exit(0);
     let applied = hosts.sh(0, STATE_SCRIPT);
-    let history = engine(&["history", "--json"]).expect_exit(0).out;
+    let history = engine(&["history", "--format=json"]).expect_exit(0).out;
     let history: serde_json::Value = serde_json::from_str(&history).unwrap();
     let run = history.as_object().unwrap().values().next().unwrap()[0]["id"].as_str().unwrap();
 

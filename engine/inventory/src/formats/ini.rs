@@ -3,8 +3,8 @@
 use crate::Var;
 use crate::builder::InventoryBuilder;
 use language::diagnostic::Diagnostic;
+use language::python_literal;
 use language::source::{Source, SourceLocation};
-use language::unstable::python_literal;
 use std::collections::HashSet;
 
 enum Section {

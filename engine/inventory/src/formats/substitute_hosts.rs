@@ -6,7 +6,7 @@ use crate::files::VarsDirs;
 use language::confinement::{self, Identity};
 use language::diagnostic::{Diagnostic, Result};
 use language::files::{file_read_error, inputs};
-use language::unstable::offline::{self, Cause, CauseKind};
+use language::offline::{self, Cause, CauseKind};
 use std::path::Path;
 use std::sync::OnceLock;
 
@@ -17,14 +17,12 @@ static SUBSTITUTE_HOSTS: OnceLock<SubstituteHosts> = OnceLock::new();
 
 /// The hosts to use instead of those that a script or plugin would list.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct SubstituteHosts {
     /// The hosts that an earlier run found: name, file name of their source, and groups.
     pub recorded: Vec<(String, String, Vec<String>)>,
     /// The groups that each get one placeholder host if a source has no recorded hosts.
     pub groups: Vec<String>,
     /// True if the source is made up, to evaluate roles without a project.
-    #[doc(hidden)]
     pub stand_for_role_callers: bool,
 }
 

@@ -56,7 +56,7 @@ pub(super) fn cached_or_fetch(plugin: &Plugin, options: &Options<'_>) -> Result<
         ("warnings", Value::from(options.warnings())),
         ("response", response.reveal_deep()),
     ]);
-    let text = entry.to_json().to_string();
+    let text = entry.to_json_text();
     cache.write(&text).map_err(|e| {
         let error = Diagnostic::input(format!("cannot write the cache `{}`", cache.file.display()))
             .note(e.to_string());

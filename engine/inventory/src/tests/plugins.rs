@@ -157,7 +157,7 @@ fn a_cache_entry_of_9a7c455f_is_used() {
     // The entry's name depends on the inventory's path and text.
     Inventory::read(&sources).unwrap();
     let entry = std::fs::read_dir(&cache_dir).unwrap().next().unwrap().unwrap().path();
-    std::fs::write(entry, include_str!("../../../tests/released/9a7c455f/inventory-cache.json"))
+    std::fs::write(entry, include_str!("../../../tests/released/0.1.0/inventory-cache.json"))
         .unwrap();
 
     let inventory = Inventory::read(&sources).unwrap();

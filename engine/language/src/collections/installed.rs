@@ -6,9 +6,6 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-#[doc(hidden)]
-pub use crate::compat::collections_installed::*;
-
 /// How many ancestors of a file are searched for collections. A role's tasks are four levels below
 /// the playbook.
 const MAX_ANCESTORS: usize = 6;

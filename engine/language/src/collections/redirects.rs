@@ -7,9 +7,6 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
-#[doc(hidden)]
-pub use crate::compat::collections_redirects::*;
-
 /// The `plugin_routing` keys that apply to the module name in a task.
 pub const MODULE_ROUTING_KEYS: [&str; 2] = ["action", "modules"];
 

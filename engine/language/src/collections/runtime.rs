@@ -8,9 +8,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-#[doc(hidden)]
-pub use crate::compat::collections_runtime::*;
-
 /// Maximum nesting depth of `extend_group`.
 const MAX_GROUP_DEPTH: usize = 5;
 /// Short group names that predate collections: the `action_groups` in ansible-core's own runtime

@@ -65,7 +65,7 @@ impl Renderer {
         }
         diagnostic.notes.iter().for_each(|note| self.write_labelled_line(BOLD, "note", note));
         diagnostic.hints.iter().for_each(|hint| self.write_labelled_line(HINT, "hint", hint));
-        protocol::unstable::private_keys::redact_in_place(&mut self.out);
+        protocol::value::private_keys::redact_in_place(&mut self.out);
         self.out
     }
 

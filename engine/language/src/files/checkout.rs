@@ -5,9 +5,6 @@ use std::borrow::Cow;
 use std::path::{Component, Path, PathBuf};
 use std::sync::OnceLock;
 
-#[doc(hidden)]
-pub use crate::compat::files_checkout::*;
-
 /// Placeholder for the checkout directory in values that are only compared.
 pub const CHECKOUT_PLACEHOLDER: &str = "<project>";
 

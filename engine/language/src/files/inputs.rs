@@ -11,9 +11,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
 use std::{fs, io};
 
-#[doc(hidden)]
-pub use crate::compat::files_inputs::*;
-
 /// Content digests, keyed by path.
 pub type Inputs = BTreeMap<PathBuf, String>;
 

@@ -5,11 +5,8 @@ use std::io::{self, Read, Write};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
-#[doc(hidden)]
-pub use crate::compat::files_output::*;
-
 /// Maximum bytes that a program may write to stdout.
-pub const MAX_STDOUT_BYTES: usize = 128 << 20;
+pub(crate) const MAX_STDOUT_BYTES: usize = 128 << 20;
 
 /// Maximum bytes of stderr that are kept.
 const MAX_STDERR_BYTES: usize = 1 << 20;

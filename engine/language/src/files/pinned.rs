@@ -5,7 +5,7 @@
 //! have unknown sections.
 
 use super::inputs;
-use super::planned::unstable::{freeze_is_changed, is_changed};
+use super::planned::{freeze_is_changed, is_changed};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};

@@ -10,9 +10,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-#[doc(hidden)]
-pub use crate::compat::files_planned::*;
-
 /// The planned changes to controller files.
 #[derive(Default)]
 struct PlannedChanges {
@@ -103,83 +100,75 @@ pub fn record_lazy_file(
     );
 }
 
-/// Items for this project's other crates. They may change in any release.
-#[doc(hidden)]
-pub mod unstable {
-    use super::{State, absolute_path, read_planned, write_planned};
-    use std::path::Path;
+/// Records that a task rewrites unknown files below a directory, as a checkout does.
+pub fn record_rewritten_tree(path: &Path) {
+    write_planned().rewritten_trees.push(absolute_path(path));
+}
 
-    /// Records that a task rewrites unknown files below a directory, as a checkout does.
-    pub fn record_rewritten_tree(path: &Path) {
-        write_planned().rewritten_trees.push(absolute_path(path));
+/// Records that a step may create any file, but changes none that exists. `name` is a noun phrase.
+pub fn record_possible_creator(name: &str) {
+    write_planned().creators.push(name.to_owned());
+}
+
+/// Checks that a file or tree whose content a task uses is not the output of an earlier step.
+///
+/// # Errors
+/// Returns the reason if it may be. That output is then no input of the plan.
+pub fn require_unaffected(path: &Path) -> Result<(), String> {
+    let (absolute, planned) = (absolute_path(path), read_planned());
+    let is_planned = matches!(planned.paths.get(&absolute), Some(State::File { .. }));
+    let Some(step) = planned.opaque_step.clone().filter(|_| !is_planned) else { return Ok(()) };
+    drop(planned);
+    let output = crate::files::build_output::within(&absolute);
+    if output.is_empty() {
+        return Ok(());
     }
-
-    /// Records that a step may create any file, but changes none that exists. `name` is a noun phrase.
-    pub fn record_possible_creator(name: &str) {
-        write_planned().creators.push(name.to_owned());
-    }
-
-    /// Checks that a file or tree whose content a task uses is not the output of an earlier step.
-    ///
-    /// # Errors
-    /// Returns the reason if it may be. That output is then no input of the plan.
-    pub fn require_unaffected(path: &Path) -> Result<(), String> {
-        let (absolute, planned) = (absolute_path(path), read_planned());
-        let is_planned = matches!(planned.paths.get(&absolute), Some(State::File { .. }));
-        let Some(step) = planned.opaque_step.clone().filter(|_| !is_planned) else { return Ok(()) };
-        drop(planned);
-        let output = crate::files::build_output::within(&absolute);
-        if output.is_empty() {
-            return Ok(());
-        }
-        let trees = &mut write_planned().rewritten_trees;
-        for tree in output {
-            if !trees.contains(&tree) {
-                trees.push(tree);
-            }
-        }
-        Err(format!("{}, which {step} may change", path.display()))
-    }
-
-    /// Returns an earlier step that may have written any file.
-    pub(crate) fn opaque_step() -> Option<String> {
-        read_planned().opaque_step.clone()
-    }
-
-    /// Returns true if the plan changes a path, a directory above it, or anything below it.
-    pub fn is_changed(path: &Path) -> bool {
-        read_planned().is_changed(path)
-    }
-
-    /// Returns a function that answers like `is_changed` does now.
-    pub(crate) fn freeze_is_changed() -> impl Fn(&Path) -> bool + Send + use<> {
-        let planned = read_planned();
-        let without_content = |(path, state): (&std::path::PathBuf, &State)| match state {
-            State::Directory => (path.clone(), State::Directory),
-            _ => (path.clone(), State::Unknown(String::new())),
-        };
-        let frozen = super::PlannedChanges {
-            paths: planned.paths.iter().map(without_content).collect(),
-            rewritten_trees: planned.rewritten_trees.clone(),
-            ..Default::default()
-        };
-        move |path| frozen.is_changed(path)
-    }
-
-    /// Sets the mode of a file that [`super::record_file`] has recorded.
-    pub fn record_mode(path: &Path, new_mode: u32) {
-        if let Some(State::File { mode, .. }) = write_planned().paths.get_mut(&absolute_path(path))
-        {
-            *mode = Some(new_mode);
+    let trees = &mut write_planned().rewritten_trees;
+    for tree in output {
+        if !trees.contains(&tree) {
+            trees.push(tree);
         }
     }
+    Err(format!("{}, which {step} may change", path.display()))
+}
 
-    /// Returns the mode of a planned file, if it was recorded.
-    pub fn mode(path: &Path) -> Option<u32> {
-        match read_planned().paths.get(&absolute_path(path))? {
-            State::File { mode, .. } => *mode,
-            _ => None,
-        }
+/// Returns an earlier step that may have written any file.
+pub(crate) fn opaque_step() -> Option<String> {
+    read_planned().opaque_step.clone()
+}
+
+/// Returns true if the plan changes a path, a directory above it, or anything below it.
+pub fn is_changed(path: &Path) -> bool {
+    read_planned().is_changed(path)
+}
+
+/// Returns a function that answers like `is_changed` does now.
+pub(crate) fn freeze_is_changed() -> impl Fn(&Path) -> bool + Send + use<> {
+    let planned = read_planned();
+    let without_content = |(path, state): (&std::path::PathBuf, &State)| match state {
+        State::Directory => (path.clone(), State::Directory),
+        _ => (path.clone(), State::Unknown(String::new())),
+    };
+    let frozen = PlannedChanges {
+        paths: planned.paths.iter().map(without_content).collect(),
+        rewritten_trees: planned.rewritten_trees.clone(),
+        ..Default::default()
+    };
+    move |path| frozen.is_changed(path)
+}
+
+/// Sets the mode of a file that [`super::record_file`] has recorded.
+pub fn record_mode(path: &Path, new_mode: u32) {
+    if let Some(State::File { mode, .. }) = write_planned().paths.get_mut(&absolute_path(path)) {
+        *mode = Some(new_mode);
+    }
+}
+
+/// Returns the mode of a planned file, if it was recorded.
+pub fn mode(path: &Path) -> Option<u32> {
+    match read_planned().paths.get(&absolute_path(path))? {
+        State::File { mode, .. } => *mode,
+        _ => None,
     }
 }
 
@@ -264,8 +253,8 @@ pub(crate) fn is_affected(path: &Path) -> bool {
     let may_be_created = || {
         path.extension().is_some()
             && (matches!(lookup(path, false), PathLookup::Open(_))
-                || unstable::opaque_step().is_some() && !path.exists()
-                || unstable::require_unaffected(path).is_err())
+                || opaque_step().is_some() && !path.exists()
+                || require_unaffected(path).is_err())
     };
     let is_below_a_change = read_planned().nearest_planned_state(&absolute_path(path)).is_some();
     is_below_a_change || is_changed_below(path) || may_be_created()
@@ -276,7 +265,7 @@ pub(crate) fn is_affected(path: &Path) -> bool {
 ///
 /// # Errors
 /// The result is unknown until apply. The error gives the reason.
-pub fn glob_matches(
+pub(crate) fn glob_matches(
     pattern: &Path,
     on_disk: Vec<PathBuf>,
     is_match: &dyn Fn(&str) -> bool,
@@ -312,7 +301,7 @@ pub fn glob_matches(
     }
     drop(planned);
     // A build that has written one match may write more.
-    let checked: Vec<_> = files.iter().map(|file| unstable::require_unaffected(file)).collect();
+    let checked: Vec<_> = files.iter().map(|file| require_unaffected(file)).collect();
     checked.into_iter().collect::<Result<(), String>>().map(|()| files)
 }
 

@@ -4,9 +4,6 @@
 use formats::ini;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::files_project::*;
-
 /// The file that sets the project name, for repositories with no remote or with several.
 pub const NAME_FILE: &str = ".engine-project";
 

@@ -1,12 +1,9 @@
 //! Checks that another user cannot have tampered with the local files that control a run.
 
 use crate::diagnostic::Diagnostic;
-use protocol::unstable::name_service::{self, Key};
+use protocol::name_service::{self, Key};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-
-#[doc(hidden)]
-pub use crate::compat::files_trust::*;
 
 /// Returns why a file is untrusted: another user owns it or can write to it. Returns `None` if it
 /// is safe, missing or not a regular file.

@@ -6,9 +6,6 @@ use crate::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::plugins_callbacks::*;
-
 /// Output from a callback plugin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CallbackOutput<'a> {
@@ -49,7 +46,6 @@ impl Callbacks {
     }
 
     /// Returns true if a plugin other than the stdout callback handles the events of tasks.
-    #[doc(hidden)]
     pub fn receives_tasks(&self) -> bool {
         self.receives_tasks
     }

@@ -3,9 +3,6 @@
 use super::{escape_multiline, escape_single_line};
 use std::fmt::Write;
 
-#[doc(hidden)]
-pub use crate::compat::printable_markup::*;
-
 /// Escapes a string for HTML content and attributes.
 pub fn escape_html(text: &str) -> String {
     escape_entities(&escape_multiline(text))
@@ -25,9 +22,6 @@ fn escape_entities(text: &str) -> String {
 /// Escaping for the Markdown that code forges render (<https://github.github.com/gfm/>).
 pub mod markdown {
     use super::*;
-
-    #[doc(hidden)]
-    pub use crate::compat::printable_markup_markdown::*;
 
     /// Escapes a string for one line of Markdown. If a forge would autolink part of it (mentions,
     /// issues, URLs, commits), the whole string becomes inline code.

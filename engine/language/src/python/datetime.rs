@@ -1,9 +1,9 @@
 //! The types of Python's `datetime` module, on top of jiff's calendar.
 
+mod data;
 pub(crate) mod local_zone;
 pub(crate) mod parse;
 pub(crate) mod strftime;
-mod tagged;
 
 use jiff::SignedDuration;
 use jiff::civil::{Date, DateTime, Time, date};

@@ -35,7 +35,7 @@ impl LoadedFiles {
                 let text = vault.decrypt_string(ciphertext, node.place())?;
                 self.has_secrets = true;
                 self.unsafe_strings.insert(text.clone());
-                Value::Str(text)
+                Value::Str(text.into())
             }
             Data::Str(text) => {
                 if is_unsafe {
@@ -83,17 +83,21 @@ impl LoadedFiles {
             }
             Value::Str(text) => {
                 if !matches!(value, Value::Secret(_)) {
-                    location = self.plain_strings.get(text).cloned().unwrap_or(location);
+                    location = self.plain_strings.get(&**text).cloned().unwrap_or(location);
                 }
-                let is_trusted = templates.contains(value) && !self.unsafe_strings.contains(text);
+                let is_trusted =
+                    templates.contains(value) && !self.unsafe_strings.contains(&**text);
                 if is_trusted || !text.contains('{') {
-                    Data::Str(text.clone())
+                    Data::Str(text.to_arc())
                 } else {
-                    Data::Unsafe(Node::new(location.clone(), Data::Str(text.clone())))
+                    Data::Unsafe(Node::new(location.clone(), Data::Str(text.to_arc())))
                 }
             }
             Value::Bool(flag) => Data::Bool(*flag),
             Value::Int(number) => Data::Int(*number),
+            exact @ (Value::BigInt(_) | Value::Temporal(_)) => {
+                Data::Exact(exact.to_string().into())
+            }
             Value::Float(number) => Data::Float(*number),
             Value::Null | Value::Unknown(_) | Value::Secret(_) => Data::Null,
         };

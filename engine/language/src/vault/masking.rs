@@ -96,7 +96,9 @@ fn occurrences(text: &str, secret: &str) -> Vec<Range<usize>> {
 
 fn mark_secrets(value: &Value, secrets: &[Arc<str>]) -> Value {
     match value {
-        Value::Str(text) if secrets.iter().any(|secret| text.contains(&**secret)) => {
+        _ if let Some(text) = value.scalar_text()
+            && secrets.iter().any(|secret| text.contains(&**secret)) =>
+        {
             value.clone().into_secret()
         }
         Value::List(items) => Value::list(items.iter().map(|item| mark_secrets(item, secrets))),

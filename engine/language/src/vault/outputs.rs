@@ -31,7 +31,6 @@ impl Default for Outputs {
 impl Vault {
     /// Records that a task produces a file on the controller. A file that does not exist yet is
     /// recognised later by its time.
-    #[doc(hidden)]
     pub fn record_output(&self, path: &Path, is_secret: bool) {
         if let Ok(path) = path.canonicalize() {
             *lock(&self.outputs).declared.entry(path).or_default() |= is_secret;
@@ -40,7 +39,6 @@ impl Vault {
 
     /// Returns true if text that a program or host has returned contains a secret that the run has
     /// used.
-    #[doc(hidden)]
     pub fn is_secret_output(&self, text: &str) -> bool {
         lock(&self.secret_strings)
             .iter()
@@ -49,7 +47,6 @@ impl Vault {
     }
 
     /// Returns true if the run has produced a file, and it holds a secret.
-    #[doc(hidden)]
     pub fn is_secret_output_file(&self, path: &Path) -> bool {
         let has_declared = !lock(&self.outputs).declared.is_empty();
         if !has_declared && lock(&self.secret_strings).is_empty() {

@@ -2,12 +2,10 @@
 
 use super::{DEFAULT_ID, Vault, VaultPassword};
 use crate::diagnostic::{Diagnostic, Kind, Result};
-use crate::locks::lock;
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::Mutex;
 
 /// Prompts the user for a password with this text.
 pub type PasswordPrompt<'a> = &'a dyn Fn(&str) -> Result<String>;
@@ -63,21 +61,16 @@ impl PasswordSource {
                     .note(format!("from {}", self.source)),
             ));
         }
-        let password = VaultPassword { id: self.id.clone(), password };
-        lock(&SOURCES).push((password.clone(), self.clone()));
-        Ok(password)
+        Ok(VaultPassword { id: self.id.clone(), password, source: Some(self.clone()) })
     }
 }
-
-/// Where each password was read from. The released [`VaultPassword`] cannot hold that.
-static SOURCES: Mutex<Vec<(VaultPassword, PasswordSource)>> = Mutex::new(Vec::new());
 
 /// Names a password for an error message, without revealing it.
 pub(super) fn describe(password: &VaultPassword) -> String {
     let id = &password.id;
-    let origin = match lock(&SOURCES).iter().find(|(read, _)| read == password) {
-        Some((_, source)) if source.is_prompt() => "the typed password".to_owned(),
-        Some((_, source)) => format!("the password from `{}`", source.source),
+    let origin = match &password.source {
+        Some(source) if source.is_prompt() => "the typed password".to_owned(),
+        Some(source) => format!("the password from `{}`", source.source),
         None => return format!("`{id}`"),
     };
     if id == DEFAULT_ID { origin } else { format!("{origin} (`{id}`)") }

@@ -2,7 +2,7 @@
 
 use super::Vault;
 use crate::diagnostic::Diagnostic;
-use protocol::unstable::caseless;
+use protocol::caseless;
 use protocol::value::{Value, python_quoted};
 use std::ops::Range;
 
@@ -128,7 +128,6 @@ impl Redaction {
 
     /// Returns the ranges of a text that match the secrets whose case-folded form `is_wanted`. A
     /// short secret matches only the whole text.
-    #[doc(hidden)]
     pub fn find(&self, text: &str, is_wanted: impl Fn(&str) -> bool) -> Vec<Range<usize>> {
         if self.is_empty() {
             return Vec::new();
@@ -139,14 +138,12 @@ impl Redaction {
     }
 
     /// Returns a redaction for exactly these strings.
-    #[doc(hidden)]
     pub fn of_strings<'a>(secrets: impl IntoIterator<Item = &'a str>) -> Redaction {
         Redaction::new(secrets.into_iter().map(str::to_owned).collect())
     }
 
-    /// Redacts secrets in all messages of a diagnostic, including its Ansible-compatible message
-    /// (`said`).
-    pub fn redact_diagnostic(&self, error: Diagnostic) -> Diagnostic {
+    /// Redacts secrets in all messages of a diagnostic, including its Ansible-compatible message.
+    pub(crate) fn redact_diagnostic(&self, error: Diagnostic) -> Diagnostic {
         if self.is_empty() {
             return error;
         }
@@ -156,10 +153,9 @@ impl Redaction {
 
 impl Diagnostic {
     /// Replaces each of the diagnostic's messages.
-    #[doc(hidden)]
     #[must_use]
     pub fn map_messages(mut self, replace: impl Fn(&str) -> String) -> Diagnostic {
-        let Diagnostic { summary, said, label, notes, hints, .. } = &mut self;
+        let Diagnostic { summary, ansible_message: said, label, notes, hints, .. } = &mut self;
         for text in notes.iter_mut().chain(hints).chain(said).chain(label).chain([summary]) {
             *text = replace(text);
         }
@@ -197,7 +193,9 @@ fn collect_secret_texts(value: &Value, in_secret: bool, texts: &mut Vec<String>)
         Value::Str(text) if in_secret && !text.trim().is_empty() => {
             texts.push(text.trim().to_owned())
         }
-        Value::Int(_) | Value::Float(_) if in_secret => texts.push(value.to_string()),
+        Value::Int(_) | Value::BigInt(_) | Value::Float(_) | Value::Temporal(_) if in_secret => {
+            texts.push(value.to_string())
+        }
         _ => {}
     }
 }

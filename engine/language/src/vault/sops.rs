@@ -15,8 +15,8 @@ use protocol::value::Value;
 use serde::Serialize;
 use serde_json::ser::{PrettyFormatter, Serializer};
 use services::Failure;
+use services::sops::decrypted_file::DecryptedFile;
 use services::sops::metadata;
-use services::sops::unstable::DecryptedFile;
 use std::path::Path;
 
 /// A SOPS input or output format.

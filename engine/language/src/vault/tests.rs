@@ -28,7 +28,7 @@ const EMPTY_CIPHERTEXT: &str = "$ANSIBLE_VAULT;1.1;AES256
 ";
 
 fn secret(id: &str, password: &str) -> VaultPassword {
-    VaultPassword { id: id.into(), password: password.into() }
+    VaultPassword { id: id.into(), password: password.into(), source: None }
 }
 
 fn dummy_location() -> SourceLocation {
@@ -163,7 +163,8 @@ fn passwords_come_from_files_scripts_and_prompts() {
         ("dev", "said to Vault password (dev): "),
         ("default", "inner"),
     ];
-    assert_eq!(secrets, expected.map(|(id, password)| secret(id, password)));
+    let found: Vec<_> = secrets.iter().map(|it| (it.id.as_str(), &it.password[..])).collect();
+    assert_eq!(found, expected.map(|(id, password)| (id, password.as_bytes())));
     assert_eq!(missing.len(), 1);
     assert!(read_passwords(&[PasswordSource::parse("/no/such")], &|_| Ok(String::new())).is_err());
     assert!(

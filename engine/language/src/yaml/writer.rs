@@ -57,12 +57,6 @@ pub fn to_yaml(value: &Value) -> String {
     DumpOptions::default().dump(value)
 }
 
-/// Serialises a value as YAML with four-space indentation and no line folding. If
-/// `literal_multiline` is true, multi-line strings become literal blocks.
-pub fn to_indented_yaml(value: &Value, literal_multiline: bool) -> String {
-    to_folded_yaml(value, 4, usize::MAX, literal_multiline)
-}
-
 /// Serialises a value as YAML with `indent` spaces per level, folding lines at spaces after column
 /// `width`. If `literal_multiline` is true, multi-line strings become literal blocks.
 pub fn to_folded_yaml(

@@ -2,17 +2,17 @@
 
 use super::decision::{self, Entry, Impact, UnlistedChange};
 use super::difference::{self, Difference};
-use super::loader::Vintage;
+use super::loader::load_change;
 use super::stand_ins::{IncludedTasks, UnknownHosts};
-use super::{Deviation, TaskReview, find_matching_row, has_paths, is_unknown_include};
+use super::{Deviation, TaskReview, find_matching_row, is_unknown_include};
 use crate::calls::{CallIndex, Grant, HostCalls, ReviewedCall, TaskCalls};
 use crate::event::{Event, Observer, Status, TaskInfo, TaskResult};
 use crate::unreported::{Unreported, UnreportedAction};
-use crate::{Plan, PlannedChange, PlannedResult, PlannedTask, record};
+use crate::{Plan, PlannedChange, PlannedResult, PlannedTask};
+use language::files::pinned;
 use language::locks::lock;
-use language::unstable::pinned;
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -27,28 +27,19 @@ pub type Confirm = Arc<dyn Fn(&PlannedTask) -> bool + Send + Sync>;
 type Position = (usize, usize);
 
 /// Enforces a saved plan: a host is stopped if it would make any other change.
-///
-/// The `engine` command checks each change before it is made. A guard that only observes a run, as
-/// created by [`Guard::new`], detects an unreviewed change after its task has finished.
 pub struct Guard {
     saved: Plan,
-    /// The positions of each task, keyed by path, or by source location if the plan has no paths.
+    /// The positions of each task, keyed by path.
     tasks: HashMap<Arc<str>, Vec<Position>>,
-    by_path: bool,
-    /// Actions that run without reporting a change, by host and task path. `None` if the plan does
-    /// not list them.
-    unreported: Option<HashMap<(String, String), Vec<UnreportedAction>>>,
-    /// `None` if the plan does not record calls.
-    calls: Option<CallIndex>,
+    /// Actions that run without reporting a change, by host and task path.
+    unreported: HashMap<(String, String), Vec<UnreportedAction>>,
+    calls: CallIndex,
     included_tasks: IncludedTasks,
     unknown_hosts: UnknownHosts,
     /// True if no task may use a grant of its declared state.
     is_strict: bool,
     allowance_uses: Mutex<Vec<AllowanceUse>>,
-    checks_before_change: bool,
     confirm: Option<Confirm>,
-    /// The name of the current play.
-    current_play: Mutex<String>,
     /// Called with each host that must stop.
     on_deviation: OnceLock<OnDeviation>,
     deviations: Mutex<Vec<Deviation>>,
@@ -116,74 +107,48 @@ impl Guard {
         });
     }
 
-    /// Creates a guard for this plan.
-    pub fn new(saved: Plan) -> Guard {
-        let by_path = has_paths(&saved);
+    /// Creates the guard that a run consults before each change. With `is_strict`, no task may make a change that
+    /// the plan does not list merely because it follows a command. With `confirm`, the user can approve
+    /// unreviewed changes.
+    pub fn new(
+        saved: Plan,
+        unreported_actions: Vec<Unreported>,
+        calls: Vec<HostCalls>,
+        is_strict: bool,
+        confirm: Option<Confirm>,
+    ) -> Guard {
         let mut tasks: HashMap<Arc<str>, Vec<Position>> = HashMap::new();
         for (play_index, play) in saved.plays.iter().enumerate() {
             for (task_index, task) in play.tasks.iter().enumerate() {
-                let name = if by_path { task.path.clone() } else { task.place.as_str().into() };
-                tasks.entry(name).or_default().push((play_index, task_index));
+                tasks.entry(task.path.clone()).or_default().push((play_index, task_index));
             }
         }
+        let mut unreported: HashMap<(String, String), Vec<UnreportedAction>> = HashMap::new();
+        for Unreported { action, hosts } in unreported_actions {
+            for host in hosts {
+                unreported.entry((host, action.path.clone())).or_default().push(action.clone());
+            }
+        }
+        let calls = CallIndex::new(calls);
+        let paths =
+            tasks.keys().map(|path| &**path).chain(unreported.keys().map(|(_, path)| &**path));
         Guard {
-            included_tasks: IncludedTasks::default(),
+            included_tasks: IncludedTasks::new(paths.chain(calls.paths())),
             unknown_hosts: UnknownHosts::new(&saved),
             saved,
             tasks,
-            by_path,
-            unreported: None,
-            calls: None,
-            is_strict: false,
+            unreported,
+            calls,
+            is_strict,
             allowance_uses: Mutex::default(),
-            checks_before_change: false,
-            confirm: None,
-            current_play: Mutex::default(),
+            confirm,
             on_deviation: OnceLock::new(),
             deviations: Mutex::default(),
             hosts: Mutex::default(),
         }
     }
 
-    /// Creates a guard that the run consults before each change. With `confirm`, the user can
-    /// approve unreviewed changes.
-    pub fn enforcing(
-        saved: Plan,
-        unreported: Option<Vec<Unreported>>,
-        confirm: Option<Confirm>,
-    ) -> Guard {
-        let by_host_and_task = |entries: Vec<Unreported>| {
-            let mut index: HashMap<(String, String), Vec<UnreportedAction>> = HashMap::new();
-            for Unreported { action, hosts } in entries {
-                hosts.into_iter().for_each(|host| {
-                    index.entry((host, action.path.clone())).or_default().push(action.clone())
-                });
-            }
-            index
-        };
-        Guard {
-            unreported: unreported.map(by_host_and_task),
-            checks_before_change: true,
-            confirm,
-            ..Guard::new(saved)
-        }
-    }
-
-    /// Holds each task to the plan's calls. With `is_strict`, no task may make a change that the
-    /// plan does not list merely because it follows a command.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_calls(self, calls: Option<Vec<HostCalls>>, is_strict: bool) -> Guard {
-        let calls = calls.map(CallIndex::new);
-        let unreported = self.unreported.iter().flat_map(HashMap::keys).map(|(_, path)| &**path);
-        let paths = self.tasks.keys().map(|path| &**path).chain(unreported);
-        let included_tasks =
-            IncludedTasks::new(paths.chain(calls.iter().flat_map(CallIndex::paths)));
-        Guard { calls, included_tasks, is_strict, ..self }
-    }
-
     /// Returns the changes that were made although the plan did not list them.
-    #[doc(hidden)]
     pub fn allowance_uses(&self) -> Vec<AllowanceUse> {
         lock(&self.allowance_uses).clone()
     }
@@ -194,7 +159,7 @@ impl Guard {
     }
 
     /// Sets the callback that stops a host when it deviates from the saved plan.
-    pub fn on_deviation(&self, stop: impl Fn(&str) + Send + Sync + 'static) {
+    pub(crate) fn on_deviation(&self, stop: impl Fn(&str) + Send + Sync + 'static) {
         // This is only called once, so it cannot fail.
         let _ = self.on_deviation.set(Box::new(stop));
     }
@@ -222,9 +187,6 @@ impl Guard {
     }
 
     fn build_review(&self, task: &TaskInfo, host: &str, state: &HostState) -> TaskReview {
-        if self.calls.is_none() && enclosing(&state.unknown_includes, task).is_some() {
-            return TaskReview::unrestricted();
-        }
         let keys = self.reviewed_keys(task, host, state);
         let rows: Vec<&PlannedResult> =
             (keys.iter().flat_map(|key| self.planned_rows(task, key, host)))
@@ -243,7 +205,6 @@ impl Guard {
             &unreported,
             &state.unapplied_changes,
             TaskCalls::new(calls.filter(|call| call.grant <= highest)),
-            Vintage::of(self.unreported.is_some(), self.calls.is_some()),
         )
     }
 
@@ -258,26 +219,15 @@ impl Guard {
             Some(prefix) if !self.has_entry(task, host) => {
                 self.included_tasks.instances(prefix, &task.path)
             }
-            _ => vec![self.key_of(task)],
+            _ => vec![&*task.path],
         }
     }
 
-    /// Returns a task's path or, for a plan without paths, its source location.
-    fn key_of<'t>(&self, task: &'t TaskInfo) -> &'t str {
-        if self.by_path { &task.path } else { &task.place }
-    }
-
     fn has_entry(&self, task: &TaskInfo, host: &str) -> bool {
-        let key = self.key_of(task);
+        let key = &*task.path;
         self.planned_rows(task, key, host).next().is_some()
             || self.planned_actions(task, key, host).next().is_some()
             || self.planned_calls(task, key, host).next().is_some()
-    }
-
-    /// Returns true if an entry with the task's path is its own. A role's task and handler have one
-    /// path if they are on the same line. Plans without calls do not mark every handler.
-    fn is_entry_of(&self, task: &TaskInfo, is_handler: bool) -> bool {
-        self.calls.is_none() || task.handler == is_handler
     }
 
     fn planned_actions(
@@ -287,11 +237,8 @@ impl Guard {
         host: &str,
     ) -> impl Iterator<Item = &UnreportedAction> {
         let key = (self.unknown_hosts.planned_name(key, host).to_owned(), key.to_owned());
-        let actions = self.unreported.as_ref().and_then(|actions| actions.get(&key));
-        actions
-            .into_iter()
-            .flatten()
-            .filter(move |action| self.is_entry_of(task, action.is_handler))
+        let actions = self.unreported.get(&key);
+        actions.into_iter().flatten().filter(move |action| task.handler == action.is_handler)
     }
 
     fn planned_calls(
@@ -301,18 +248,11 @@ impl Guard {
         host: &str,
     ) -> impl Iterator<Item = &Arc<ReviewedCall>> {
         let host = self.unknown_hosts.planned_name(key, host);
-        let calls = self.calls.as_ref().map(|calls| calls.of_task(host, key));
-        calls.into_iter().flatten().filter(move |call| self.is_entry_of(task, call.is_handler))
+        self.calls.of_task(host, key).iter().filter(move |call| task.handler == call.is_handler)
     }
 
-    /// Decides whether a task may make the changes in `found`. If they were not reviewed and the
-    /// user does not confirm them, records the deviation and stops the host.
-    pub async fn approve(&self, task: &TaskInfo, host: &str, found: PlannedResult) -> bool {
-        self.approve_call(task, host, found, CallStatus::NotRecorded).await
-    }
-
-    /// Like `approve`, for changes whose call has been compared with the plan.
-    #[doc(hidden)]
+    /// Decides whether a task may make the changes in `found`. If they were not reviewed and the user does not
+    /// confirm them, records the deviation and stops the host.
     pub async fn approve_call(
         &self,
         task: &TaskInfo,
@@ -368,28 +308,24 @@ impl Guard {
     }
 
     /// Stops a host on which somebody else has changed these resources of a task.
-    #[doc(hidden)]
     pub fn reject_foreign_changes(&self, task: &TaskInfo, host: &str, found: &PlannedResult) {
-        let changes = found.changes.iter().map(|change| Vintage::Current.load_change(change));
+        let changes = found.changes.iter().map(load_change);
         lock(&self.hosts).entry(host.to_owned()).or_default().has_foreign_change = true;
         self.stop_host(task, host, changes.map(|it| difference::foreign_change(&it)).collect());
     }
 
     /// Records that somebody else has changed the result of one of a host's read-only tasks.
-    #[doc(hidden)]
     pub fn report_foreign_result(&self, host: &str) {
         lock(&self.hosts).entry(host.to_owned()).or_default().has_foreign_result = true;
     }
 
     /// Returns true if no call on a host counts as reviewed any more, so that every change must be
     /// submitted to `approve_call`.
-    #[doc(hidden)]
     pub fn distrusts(&self, host: &str) -> bool {
         self.has_stopped(host) || !pinned::changed_paths().is_empty()
     }
 
     /// Returns true if the host was stopped by `reject_foreign_changes`.
-    #[doc(hidden)]
     pub fn has_foreign_change(&self, host: &str) -> bool {
         lock(&self.hosts).get(host).is_some_and(|state| state.has_foreign_change)
     }
@@ -442,7 +378,7 @@ impl Guard {
         lock(&self.allowance_uses).extend(real_changes.map(|change| AllowanceUse {
             host: host.to_owned(),
             task: format!("{} ({})", task.name, task.place),
-            change: difference::describe(&Vintage::Current.load_change(change)),
+            change: difference::describe(&load_change(change)),
         }));
         true
     }
@@ -457,7 +393,7 @@ impl Guard {
         if enclosing(&state.open_includes, task).is_some() && !self.has_entry(task, host) {
             Entry::Unlisted
         } else if self
-            .planned_actions(task, self.key_of(task), host)
+            .planned_actions(task, &*task.path, host)
             .any(|it| it.is_skipped && !it.is_possible_removal)
         {
             Entry::SkippedProgram
@@ -503,8 +439,8 @@ impl Guard {
         }
     }
 
-    /// Returns the plan's rows for a task on a host, matched by path or, in plans without paths, by
-    /// play and source position.
+    /// Returns the plan's rows for a task on a host. A role's task and handler have one path if they are on the
+    /// same line.
     fn planned_rows<'a>(
         &'a self,
         task: &'a TaskInfo,
@@ -512,15 +448,13 @@ impl Guard {
         host: &'a str,
     ) -> impl Iterator<Item = (Position, &'a PlannedResult)> {
         let host = self.unknown_hosts.planned_name(key, host);
-        let current_play = (!self.by_path).then(|| lock(&self.current_play).clone());
         let positions = self.tasks.get(key).into_iter().flatten();
         positions.filter_map(move |&(play, task_index)| {
             let planned = &self.saved.plays[play];
             let row = planned.tasks[task_index]
                 .hosts
                 .get(host)
-                .filter(|_| self.is_entry_of(task, planned.tasks[task_index].handler))
-                .filter(|_| current_play.as_ref().is_none_or(|name| *name == planned.name))?;
+                .filter(|_| task.handler == planned.tasks[task_index].handler)?;
             Some(((play, task_index), row))
         })
     }
@@ -542,7 +476,7 @@ impl Guard {
         }
         const CAUSE: &str = "already done, although the module's check mode reported no change";
         let found = PlannedResult::of(result);
-        let changes = found.changes.iter().map(|change| Vintage::Current.load_change(change));
+        let changes = found.changes.iter().map(load_change);
         if self.is_strict {
             let differences = changes
                 .map(|change| difference::unplanned_change(&change))
@@ -560,18 +494,8 @@ impl Guard {
     /// Updates what later tasks may do on a host after one of its tasks has finished.
     fn finish_task(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
         let rows: Vec<(Position, &PlannedResult)> =
-            self.planned_rows(task, self.key_of(task), host).collect();
-        if !self.checks_before_change
-            && !result.is_failure()
-            && !rows.iter().any(|(_, row)| row.is_unknown())
-        {
-            let is_unrestricted = self.task_review(task, host).allows_subject("");
-            let differences = self.retain_unreviewed(task, host, &mut PlannedResult::of(result));
-            if !is_unrestricted && !differences.is_empty() {
-                self.stop_host(task, host, differences);
-            }
-        }
-        if self.calls.is_some() && !rows.iter().any(|(_, row)| row.is_unknown()) {
+            self.planned_rows(task, &*task.path, host).collect();
+        if !rows.iter().any(|(_, row)| row.is_unknown()) {
             self.report_unannounced_changes(task, host, result);
         }
         // A plan ends at a failure, so nobody has reviewed the tasks after it.
@@ -642,18 +566,13 @@ fn enclosing<'p>(includes: &'p [String], task: &TaskInfo) -> Option<&'p str> {
 
 impl Observer for Guard {
     /// Returns false, because the return values of tasks are not needed.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         false
     }
 
     fn observe(&self, event: &Event) {
-        match event {
-            Event::PlayStarted { play, .. } => lock(&self.current_play).clone_from(play),
-            Event::PruneStarted { .. } => {
-                record::UNDECLARED_PLAY_NAME.clone_into(&mut lock(&self.current_play))
-            }
-            Event::TaskDone { task, host, result } => self.finish_task(task, host, result),
-            _ => {}
+        if let Event::TaskDone { task, host, result } = event {
+            self.finish_task(task, host, result);
         }
     }
 }

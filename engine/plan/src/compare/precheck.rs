@@ -4,13 +4,13 @@
 //! as it would be applied.
 
 use super::difference::{self, Difference};
-use super::loader::Vintage;
+use super::loader::load_change;
 use super::{ARGUMENTS_FIELD, Rules, tampering};
 use crate::{PlannedChange, PlannedResult};
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::permit::{Verdict, check};
-use protocol::model::planned::{Attribute, PlannedValue, ResourceChange};
+use protocol::model::planned::ResourceChange;
 use std::collections::VecDeque;
 
 /// A change in its stored form and in the model.
@@ -28,18 +28,9 @@ pub(super) fn differences(
     unapplied_changes: &[ResourceChange],
 ) -> Vec<Difference> {
     if expected.is_some_and(PlannedResult::is_unknown) {
-        if rules.vintage != Vintage::Current {
-            return Vec::new();
-        }
         // The task may turn out to do less or more. Each change is checked before it is made.
         rules = Rules { requires_all_changes: false, is_partly_known: true, ..rules };
     } else if found.is_unknown() {
-        // Earlier releases did not plan the plays that a host may join.
-        if rules.defers_unknown_values
-            || rules.vintage == Vintage::SubjectsOnly && expected.is_none()
-        {
-            return Vec::new();
-        }
         let is_conditional_change = |change: &PlannedChange| change.action != Action::Run;
         if expected.is_some() || !found.changes.iter().any(is_conditional_change) {
             let reason = found.reason.as_deref().unwrap_or_default();
@@ -47,9 +38,9 @@ pub(super) fn differences(
             return vec![("what the task depends on".into(), "known".into(), reason)];
         }
     }
-    let planned: Vec<_> = expected.into_iter().flat_map(|row| load(row, rules.vintage)).collect();
+    let planned: Vec<_> = expected.into_iter().flat_map(load).collect();
     // Use a queue, because the changes are usually in the same order.
-    let mut unmatched: VecDeque<_> = load(found, Vintage::Current).collect();
+    let mut unmatched: VecDeque<_> = load(found).collect();
     // A newer version may no longer depend on a planned package.
     let may_change_packages = planned.iter().any(|planned| planned.change.has_open_version())
         && unmatched.iter().any(|found| found.change.installs_package());
@@ -60,18 +51,16 @@ pub(super) fn differences(
     };
     let mut differences = Vec::new();
     for planned in &planned {
-        if let Some(index) = position_of_other_guess(planned, &unmatched, rules) {
+        if let Some(index) = position_of_other_guess(planned, &unmatched) {
             unmatched.remove(index);
             continue;
         }
         let index = unmatched.iter().position(|found| corresponds(planned, &found.change));
         if let Some(found) = index.and_then(|index| unmatched.remove(index)) {
-            if planned.change.action == found.change.action || !is_deferred(&found.change, rules) {
-                differences.extend(pair_differences(planned, &found, rules));
-            }
+            differences.extend(pair_differences(planned, &found, rules));
         } else if rules.requires_all_changes
             && !may_be_unnecessary(&planned.change)
-            && !(rules.vintage == Vintage::Current && is_guess(planned.stored))
+            && !is_guess(planned.stored)
         {
             differences.push(difference::missing_change(&planned.change));
         }
@@ -79,8 +68,6 @@ pub(super) fn differences(
     let is_allowed = |found: &ResourceChange| {
         rules.is_partly_known
             || found.is_refresh()
-            || rules.defers_unknown_values && found.attributes.iter().any(has_gaps)
-            || is_deferred(found, rules)
             // The package lists are no precondition if the apply updates them.
             || may_change_packages && found.installs_package()
             || planned
@@ -93,14 +80,6 @@ pub(super) fn differences(
     differences
 }
 
-/// Returns true for a change whose previous state an earlier release may have taken as known. It is
-/// checked when its task runs.
-fn is_deferred(found: &ResourceChange, rules: Rules) -> bool {
-    found.is_unknown_before()
-        && (rules.defers_unknown_values
-            || rules.vintage != Vintage::Current && found.action == Action::Delete)
-}
-
 /// Returns true for a change that an external module reported in check mode, although the plan's
 /// earlier changes may affect its answer.
 fn is_guess(change: &PlannedChange) -> bool {
@@ -109,11 +88,7 @@ fn is_guess(change: &PlannedChange) -> bool {
 
 /// Finds the call of an external module that was planned with the same arguments, if neither plan
 /// has more than a guess of its changes.
-fn position_of_other_guess(
-    planned: &Loaded<'_>,
-    found: &VecDeque<Loaded<'_>>,
-    rules: Rules,
-) -> Option<usize> {
+fn position_of_other_guess(planned: &Loaded<'_>, found: &VecDeque<Loaded<'_>>) -> Option<usize> {
     let arguments = planned.change.attribute(ARGUMENTS_FIELD)?.after.fingerprint()?;
     // The changes that a module reports have the module's name as their kind.
     let is_guess_for = |guess: &PlannedChange, run: &PlannedChange| {
@@ -121,8 +96,7 @@ fn position_of_other_guess(
     };
     // Equal answers are compared as usual, which detects an edited plan file.
     let has_other_answer = |found: &Loaded<'_>| {
-        rules.vintage == Vintage::Current
-            && is_guess(planned.stored)
+        is_guess(planned.stored)
             && is_guess(found.stored)
             && planned.change.resource == found.change.resource
             && matches!(check(&planned.change, &found.change), Verdict::Differs(_))
@@ -136,12 +110,8 @@ fn position_of_other_guess(
     })
 }
 
-fn has_gaps(attribute: &Attribute) -> bool {
-    matches!(attribute.after, PlannedValue::Partial { .. })
-}
-
-fn load(row: &PlannedResult, vintage: Vintage) -> impl Iterator<Item = Loaded<'_>> {
-    row.changes.iter().map(move |stored| Loaded { stored, change: vintage.load_change(stored) })
+fn load(row: &PlannedResult) -> impl Iterator<Item = Loaded<'_>> {
+    row.changes.iter().map(move |stored| Loaded { stored, change: load_change(stored) })
 }
 
 /// Returns true if `found` is the counterpart of a planned change, whether or not it is permitted.
@@ -160,19 +130,11 @@ fn corresponds(Loaded { stored, change: planned }: &Loaded<'_>, found: &Resource
 }
 
 fn pair_differences(planned: &Loaded<'_>, found: &Loaded<'_>, rules: Rules) -> Vec<Difference> {
-    // These are checked when their task runs.
-    let is_deferred = |actual: &Attribute| {
-        rules.defers_unknown_values
-            && rules.checks_displayed_text
-            && !(actual.before.is_complete() && actual.after.is_complete())
-            && planned.change.attribute(&actual.name).is_some()
-    };
-    let mut verdict = check(&planned.change, &found.change);
+    let verdict = check(&planned.change, &found.change);
     let mut mismatched = Vec::new();
-    match &mut verdict {
+    match &verdict {
         Verdict::Differs(mismatches) => {
             mismatched.extend(mismatches.iter().map(|mismatch| mismatch.actual.name.as_str()));
-            mismatches.retain(|mismatch| !is_deferred(mismatch.actual));
         }
         Verdict::Permitted | Verdict::Implied => {}
         Verdict::OtherAction | Verdict::Unrelated => {
@@ -193,10 +155,9 @@ fn pair_differences(planned: &Loaded<'_>, found: &Loaded<'_>, rules: Rules) -> V
             None if rules.requires_all_changes && attribute.before.is_complete() => {
                 differences.push(difference::missing_attribute(&planned.change, attribute));
             }
-            Some((found_field, actual))
+            Some((found_field, _))
                 if rules.checks_displayed_text
                     && !mismatched.contains(&field.name.as_str())
-                    && !(is_deferred(actual) && field.seal != found_field.seal)
                     && tampering::is_edited(field, attribute, found_field) =>
             {
                 differences.push(difference::edited_attribute(&planned.change, &field.name));

@@ -7,8 +7,8 @@ use language::vault::REDACTED;
 use protocol::model::format1::read_text;
 use protocol::model::planned::{Attribute, PlannedValue};
 use protocol::model::text::Gap;
-use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::Value;
+use protocol::withheld::NOT_SHOWN;
 use std::collections::HashMap;
 
 /// Returns true if a planned attribute, which permits the `current` one, is not displayed as such.

@@ -2,23 +2,20 @@
 
 use super::decision::Impact;
 use super::difference::{self, Difference};
-use super::loader::{Vintage, load_unreported};
+use super::loader::{load_change, load_unreported};
 use crate::calls::TaskCalls;
 use crate::unreported::UnreportedAction;
 use crate::{PlannedChange, PlannedResult};
-use protocol::model::format1::read_text;
-use protocol::model::permit::{Mismatch, Reason, is_set_recursively};
-use protocol::model::permit::{Verdict, is_below_minimum};
+use protocol::model::permit::{Mismatch, Reason, Verdict, is_below_minimum, is_set_recursively};
 use protocol::model::planned::{Certainty, ResourceChange};
 use protocol::model::resource::ResourceId;
 use protocol::model::task_permit::TaskPermit;
-use protocol::model::text::Text;
 use protocol::model::version::is_older;
 use protocol::protection::Destruction;
 use std::collections::{HashMap, HashSet};
 
 /// The attribute of a planned change that holds the arguments of an external module.
-pub const ARGUMENTS_FIELD: &str = protocol::model::kind::ARGUMENTS_FIELD;
+pub const ARGUMENTS_FIELD: &str = protocol::kind::ARGUMENTS_FIELD;
 
 /// The reviewed changes and allowances of one task on one host.
 #[derive(Default)]
@@ -30,9 +27,6 @@ pub struct TaskReview {
     /// The names of the resources that the task may remove, depending on an earlier step. A plan has
     /// not examined them, so it does not know their kinds.
     possible_removals: HashSet<String>,
-    /// The subjects to which the task may do anything. `None` matches any subject.
-    unknown_subjects: Vec<Option<Text>>,
-    vintage: Vintage,
 }
 
 impl TaskReview {
@@ -43,19 +37,12 @@ impl TaskReview {
         unreported: &[&UnreportedAction],
         inherited: &[PlannedChange],
         calls: TaskCalls,
-        vintage: Vintage,
     ) -> TaskReview {
-        let subject = |name: &str| (!name.is_empty()).then(|| read_text(name.trim()));
-        let mut changes: Vec<_> =
-            inherited.iter().map(|change| vintage.load_change(change)).collect();
-        let (mut unknown_subjects, mut destructions) = (Vec::new(), HashMap::new());
+        let mut changes: Vec<_> = inherited.iter().map(load_change).collect();
+        let mut destructions = HashMap::new();
         for row in rows {
-            changes.extend(row.changes.iter().map(|change| vintage.load_change(change)));
+            changes.extend(row.changes.iter().map(load_change));
             destructions.extend(row.changes.iter().filter_map(destruction_of));
-            if vintage != Vintage::Current && vintage.is_unknown(row) {
-                unknown_subjects.extend(row.changes.is_empty().then_some(None));
-                unknown_subjects.extend(row.changes.iter().map(|change| subject(&change.name)));
-            }
         }
         let mut possible_removals = HashSet::new();
         for action in unreported {
@@ -63,28 +50,18 @@ impl TaskReview {
                 possible_removals.insert(action.name.clone());
             } else if !action.unknown {
                 changes.push(load_unreported(action));
-            } else if vintage != Vintage::Current {
-                unknown_subjects.push(subject(&action.name));
             }
         }
         let permit = TaskPermit::new(changes);
-        TaskReview { permit, calls, destructions, possible_removals, unknown_subjects, vintage }
-    }
-
-    /// Returns the review of a task that may do anything: one from an unknown include in the plan
-    /// of an earlier release.
-    pub(super) fn unrestricted() -> TaskReview {
-        TaskReview { unknown_subjects: vec![None], ..TaskReview::default() }
+        TaskReview { permit, calls, destructions, possible_removals }
     }
 
     /// Returns the task's planned changes.
-    #[doc(hidden)]
     pub fn permit(&self) -> &TaskPermit {
         &self.permit
     }
 
     /// Returns the task's reviewed calls.
-    #[doc(hidden)]
     pub fn calls(&self) -> &TaskCalls {
         &self.calls
     }
@@ -99,7 +76,7 @@ impl TaskReview {
             }
             Some(_) => Impact::Destroys,
             None => {
-                let change = Vintage::Current.load_change(change);
+                let change = load_change(change);
                 let is_unreviewed = self.is_downgrade(&change) || self.has_other_end_state(&change);
                 if is_unreviewed { Impact::Destroys } else { Impact::Converges }
             }
@@ -136,29 +113,10 @@ impl TaskReview {
             || planned.any(|planned| is_below_minimum(planned, version))
     }
 
-    /// Returns true if the task may do anything to this subject (a path, a name or a command line),
-    /// because it comes from an unknown file, or because the plan recorded no calls.
-    pub fn allows_subject(&self, subject: &str) -> bool {
-        let matches = |pattern: &Text| pattern.matches(subject.trim());
-        self.unknown_subjects.iter().any(|pattern| pattern.as_ref().is_none_or(matches))
-    }
-
-    /// Returns true if the plan comes from a release that did not list unreported actions, such as
-    /// commands with `changed_when: false`.
-    pub fn is_legacy(&self) -> bool {
-        self.vintage == Vintage::Legacy
-    }
-
-    /// Returns false for a plan of an earlier release, which recorded no calls.
-    #[doc(hidden)]
-    pub fn has_calls(&self) -> bool {
-        self.vintage == Vintage::Current
-    }
-
     /// Returns true if the plan lists an external module with the arguments that `call` has in its
     /// field `ARGUMENTS_FIELD`. Arguments are compared by their fingerprint (`seal`).
     pub fn lists_external_module(&self, call: &PlannedChange) -> bool {
-        let call = Vintage::Current.load_change(call);
+        let call = load_change(call);
         let arguments = |change: &ResourceChange| {
             change.attribute(ARGUMENTS_FIELD)?.after.fingerprint().cloned()
         };
@@ -169,7 +127,7 @@ impl TaskReview {
         self.permit.changes().filter(is_same_module).any(|planned| {
             match arguments(planned).zip(arguments(&call)) {
                 Some((planned, current)) => planned.matches(&current),
-                None => planned.certainty == Certainty::Unreported || self.is_legacy(),
+                None => planned.certainty == Certainty::Unreported,
             }
         })
     }
@@ -177,7 +135,7 @@ impl TaskReview {
     /// Returns how a change differs from the closest one that was reviewed. The result is empty if
     /// the change is permitted.
     pub(super) fn differences(&self, found: &PlannedChange) -> Vec<Difference> {
-        let actual = Vintage::Current.load_change(found);
+        let actual = load_change(found);
         if actual.is_refresh() || self.permit.permits(&actual) {
             return Vec::new();
         }

@@ -45,9 +45,19 @@ fn row(fields: Vec<PlannedField>) -> PlannedResult {
     }
 }
 
+fn deviations(saved: &Plan, new: &Plan) -> Vec<Deviation> {
+    let calls = CallIndex::default();
+    Comparison { resumes: false, compares_text: true }.deviations(
+        (saved, &calls),
+        (new, &calls),
+        "h",
+    )
+}
+
 fn plan(module: &str, rows: Vec<PlannedResult>) -> Plan {
     let task = |row| super::super::PlannedTask {
         name: "t".into(),
+        role: None,
         module: module.into(),
         place: "p:1".into(),
         path: "1/p:1".into(),
@@ -70,7 +80,7 @@ fn plan(module: &str, rows: Vec<PlannedResult>) -> Plan {
 
 /// Compares a saved plan with a new one, and formats each deviation as `subject: expected / found`.
 fn describe_deviations(saved: Vec<PlannedResult>, found: Vec<PlannedResult>) -> Vec<String> {
-    let all = deviations(&plan("file", saved), &plan("file", found), "h", false);
+    let all = deviations(&plan("file", saved), &plan("file", found));
     all.into_iter().map(|d| format!("{}: {} / {}", d.what, d.expected, d.found)).collect()
 }
 
@@ -168,17 +178,6 @@ fn newer_version_is_accepted_after_a_list_update() {
     );
     let more = vec![package("tool", Action::Update, "1"), package("more", Action::Create, "1")];
     assert_eq!(describe_deviations(exact(), tasks(more)), ["package more: no change / to create"]);
-}
-
-#[test]
-fn an_earlier_release_may_have_known_what_follows_an_unread_file() {
-    for (module, is_accepted) in [("slurp", true), ("file", false)] {
-        let read = |status| PlannedResult { status, ..PlannedResult::unchanged_result() };
-        let write = |after| row(vec![field("mode", "1", after)]);
-        let saved = plan(module, vec![read(Status::Ok), write(Some("2"))]);
-        let new = plan(module, vec![read(Status::Unknown), write(None)]);
-        assert_eq!(deviations(&saved, &new, "h", false).is_empty(), is_accepted, "{module}");
-    }
 }
 
 #[test]
@@ -297,5 +296,5 @@ fn tasks_of_an_unknown_include_are_no_deviation() {
     };
     let saved = plan("include_tasks", vec![unknown.clone()]);
     let new = plan("include_tasks", vec![unknown, row(vec![field("mode", "1", Some("2"))])]);
-    assert!(deviations(&saved, &new, "h", false).is_empty());
+    assert!(deviations(&saved, &new).is_empty());
 }

@@ -1,9 +1,10 @@
 //! The values that a run has read, and that reports must not publish.
 
-use host::unstable::{SESSION_VARIABLES, is_credential_variable};
+use host::ledger::{SESSION_VARIABLES, is_credential_variable};
+use language::configuration::setting_list;
+use language::environment::read_variables;
 use language::files::{checkout, inputs};
 use language::locks::lock;
-use language::unstable::{read_environment_variables, setting_list};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -68,7 +69,7 @@ pub(super) fn private_files() -> BTreeSet<String> {
 /// plugins and `ansible_env` read the environment unobserved, so the variables that are named like
 /// credentials always count.
 pub(super) fn secret_variables() -> BTreeSet<(String, bool)> {
-    let read = read_environment_variables();
+    let read = read_variables();
     let public = setting_list("ENGINE_PUBLIC_ENVIRONMENT", "engine", "public_environment");
     let root = checkout::root();
     let secret_variables = std::env::vars_os().filter_map(|(name, value)| {

@@ -1,9 +1,7 @@
 //! Visits the texts of a plan that templates may have produced. Hosts, kinds and source locations
 //! identify the plan's entries, and are left out.
 
-use crate::annotations::Annotations;
-use crate::calls::HostCalls;
-use crate::saved::Extras;
+use crate::document::PlanDocument;
 use crate::{Plan, PlannedChange, PlannedResult};
 use protocol::value::{Map, Value};
 
@@ -17,11 +15,14 @@ pub(super) fn changes(plan: &mut Plan) -> impl Iterator<Item = &mut PlannedChang
     rows(plan).flat_map(|row| &mut row.changes)
 }
 
-/// Edits the texts that an apply compares.
+/// Edits the names and values of a plan.
 pub(super) fn edit_plan(plan: &mut Plan, edit: Edit<'_>) {
     for play in &mut plan.plays {
         edit(&mut play.name);
-        play.tasks.iter_mut().for_each(|task| edit(&mut task.name));
+        for task in &mut play.tasks {
+            edit(&mut task.name);
+            task.role.iter_mut().for_each(&mut *edit);
+        }
     }
     for change in changes(plan) {
         edit(&mut change.name);
@@ -56,19 +57,22 @@ fn edit_value(value: &Value, edit: Edit<'_>) -> Value {
             let entry = |(key, item)| (edit_value(key, edit), edit_value(item, edit));
             entries.iter().map(entry).collect::<Map>().into()
         }
+        Value::BigInt(_) | Value::Temporal(_) => {
+            let edited = edit_value(&value.to_string().into(), edit);
+            if edited.as_str() == value.scalar_text() { value.clone() } else { edited }
+        }
         _ => value.clone(),
     }
 }
 
-pub(super) fn edit_unreported(extras: &mut Extras, edit: Edit<'_>) {
-    for entry in extras.unreported.iter_mut().flatten() {
+/// Edits all texts of a saved plan that an apply compares.
+pub(super) fn edit_compared(saved: &mut PlanDocument, edit: Edit<'_>) {
+    edit_plan(&mut saved.plan, edit);
+    for entry in saved.unreported.iter_mut().flatten() {
         edit(&mut entry.action.task);
         edit(&mut entry.action.name);
     }
-}
-
-pub(super) fn edit_calls(calls: &mut Option<Vec<HostCalls>>, edit: Edit<'_>) {
-    calls.iter_mut().flatten().flat_map(|entry| entry.call.known_texts()).for_each(edit);
+    saved.calls.iter_mut().flatten().flat_map(|entry| entry.call.known_texts()).for_each(edit);
 }
 
 /// Edits the texts that are only displayed.
@@ -79,9 +83,9 @@ pub(super) fn edit_messages(plan: &mut Plan, edit: Edit<'_>) {
     plan.warnings.iter_mut().chain(left).for_each(edit);
 }
 
-pub(super) fn edit_annotation_messages(annotations: &mut Annotations, edit: Edit<'_>) {
-    let verdicts = annotations.verdicts.iter_mut().flat_map(|verdict| &mut verdict.messages);
-    let undo = annotations.undo.iter_mut();
+pub(super) fn edit_document_messages(saved: &mut PlanDocument, edit: Edit<'_>) {
+    let verdicts = saved.verdicts.iter_mut().flat_map(|verdict| &mut verdict.messages);
+    let undo = saved.undo.iter_mut();
     let undo = undo.flat_map(|undo| undo.unrestored.iter_mut().chain(&mut undo.access_warnings));
     verdicts.chain(undo).for_each(edit);
 }

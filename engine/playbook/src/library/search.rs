@@ -2,9 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::library_search::*;
-
 /// Returns the search path for one kind of file (`files`, `templates`, `vars`): the enclosing roles
 /// (innermost first), the directories of the enclosing task files (`dirs` lists the innermost
 /// last), and then the playbook.

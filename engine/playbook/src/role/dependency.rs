@@ -1,8 +1,8 @@
 //! Tells a role that has not been installed from a role name that is wrong.
 
 use super::{listed_collection_dirs, role_search_dirs, sorted_entry_names};
+use language::offline;
 use language::source::Source;
-use language::unstable::offline;
 use protocol::arguments::is_single_typo;
 use std::path::{Path, PathBuf};
 

@@ -5,11 +5,8 @@ use crate::controller_actions::{ACTIONS, Trait, has_trait, traits};
 use crate::library;
 use modules::registry;
 
-#[doc(hidden)]
-pub use crate::compat::task_action_actions::*;
-
 /// The short `ansible.builtin` names of actions that run wholly or partly on the controller.
-pub const CONTROLLER_ACTIONS: &[&str] = &{
+pub(crate) const CONTROLLER_ACTIONS: &[&str] = &{
     let mut names = [""; ACTIONS.len()];
     let mut number = 0;
     while number < names.len() {
@@ -63,7 +60,7 @@ pub fn short_name(name: &str) -> &str {
 
 /// Returns the controller action with this name, which may be short or prefixed with
 /// `ansible.builtin` or `ansible.legacy`.
-pub fn controller_action(name: &str) -> Option<&'static str> {
+pub(crate) fn controller_action(name: &str) -> Option<&'static str> {
     let short = name
         .strip_prefix("ansible.builtin.")
         .or_else(|| name.strip_prefix("ansible.legacy."))

@@ -383,7 +383,6 @@ pub(crate) const ACTIONS: &[Action] = &[
 ];
 
 /// Returns true if a short name is that of a built-in module or controller action.
-#[doc(hidden)]
 pub fn is_built_in(name: &str) -> bool {
     modules::registry::find(name).is_some() || find(name).is_some()
 }

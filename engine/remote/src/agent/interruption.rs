@@ -4,7 +4,7 @@ use super::{Agent, PendingRequests, agent_exited_error, await_response};
 use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
-use protocol::wire::{Completion, FromAgent, Request, ToAgent};
+use protocol::wire::{FromAgent, Request, Response, ToAgent};
 use std::io::Read;
 use tokio::sync::oneshot;
 
@@ -18,7 +18,7 @@ struct UnansweredRequest {
     /// The ID that the lost agent knew it by.
     number: u64,
     retry: Retry,
-    reply: oneshot::Sender<Result<Completion>>,
+    reply: oneshot::Sender<Result<Response>>,
 }
 
 /// A lost agent's unanswered requests, in the order in which they were sent.
@@ -60,14 +60,14 @@ impl Interruption {
     }
 
     /// Answers the requests that the lost agent has run, and sends the others to its successor.
-    pub(crate) async fn complete(self, mut results: Vec<Completion>, successor: &Agent) {
+    pub(crate) async fn complete(self, mut results: Vec<Response>, successor: &Agent) {
         for (index, UnansweredRequest { number, retry, reply }) in
             self.requests.into_iter().enumerate()
         {
-            if let Some(at) = results.iter().position(|result| result.response.id == number) {
-                let mut completion = results.swap_remove(at);
-                completion.response.id = retry.request.id;
-                let _ = reply.send(Ok(completion));
+            if let Some(at) = results.iter().position(|result| result.id == number) {
+                let mut response = results.swap_remove(at);
+                response.id = retry.request.id;
+                let _ = reply.send(Ok(response));
                 continue;
             }
             // The oldest request may be what breaks each connection, as a large upload can.
@@ -99,7 +99,7 @@ impl Agent {
     pub(crate) async fn collect_results(
         &self,
         interruption: &Interruption,
-    ) -> Result<Option<Vec<Completion>>> {
+    ) -> Result<Option<Vec<Response>>> {
         match self.query_agent(&ToAgent::CollectResults(interruption.token.clone())).await? {
             FromAgent::CollectedResults(results) => Ok(results),
             _ => Err(agent_exited_error()),

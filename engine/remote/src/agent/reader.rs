@@ -9,8 +9,7 @@ use crate::package_archives::{ArchiveClaims, SharedArchives};
 use crate::startup::executable::Executable;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
-use protocol::messages::{Response, Status};
-use protocol::wire::{FromAgent, ToAgent};
+use protocol::wire::{FromAgent, Response, Status, ToAgent};
 use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -78,8 +77,7 @@ impl Reader {
     /// content or package information.
     fn handle_message(&self, message: FromAgent) {
         match message {
-            FromAgent::Done(mut completion) => {
-                let response = &mut completion.response;
+            FromAgent::Done(mut response) => {
                 tracing::debug!(
                     host = self.host,
                     request = response.id,
@@ -102,7 +100,7 @@ impl Reader {
                         partial_changes.append(&mut response.changes);
                         response.changes = partial_changes;
                     }
-                    let _ = reply.send(Ok(completion));
+                    let _ = reply.send(Ok(response));
                 }
             }
             FromAgent::Changes { id, after, changes } => {
@@ -130,18 +128,16 @@ impl Reader {
             | FromAgent::PredictedLockout(_)
             | FromAgent::Locked(..)
             | FromAgent::CollectedResults(_)
-            | FromAgent::Undeclared(_)
             | FromAgent::TaskOwners { .. }
             | FromAgent::PlanUseRecorded(_)
             | FromAgent::PlanUse(_)
-            | FromAgent::ProjectRenamed(_)
-            | FromAgent::Ledger { .. }) => {
+            | FromAgent::ProjectRenamed(_)) => {
                 let reply = lock(&self.pending).queries.pop_front();
                 if let Some(reply) = reply {
                     let _ = reply.send(Ok(answer));
                 }
             }
-            answer @ (FromAgent::PackageFiles(_) | FromAgent::AccessRolledBack(_)) => {
+            answer @ FromAgent::AccessRolledBack(_) => {
                 let reply = lock(&self.pending).immediate_queries.pop_front();
                 if let Some(reply) = reply {
                     let _ = reply.send(Ok(answer));

@@ -1,8 +1,8 @@
 //! Tests for `agent.rs`.
 
 use super::*;
-use protocol::messages::{MAX_CONTENT_CHUNK_BYTES, Response, Status};
-use protocol::wire::{Mode, Permission};
+use protocol::wire::frames::MAX_CONTENT_CHUNK_BYTES;
+use protocol::wire::{Mode, Permission, Response, Status};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use transport::Tail;
 
@@ -12,10 +12,6 @@ fn request(id: u64) -> Box<Request> {
 
 fn response(id: u64) -> Response {
     Response { id, ..Response::default() }
-}
-
-async fn await_response(receiver: oneshot::Receiver<Result<Completion>>) -> Result<Response> {
-    super::await_response(receiver).await.map(|completion| completion.response)
 }
 
 /// The agent's end of the connection.
@@ -30,7 +26,7 @@ impl FakeAgent {
         self.send(&FromAgent::Done(response.into())).await;
     }
     async fn send(&mut self, message: &FromAgent) {
-        self.stdout.write_all(&messages::encode(message).unwrap()).await.unwrap();
+        self.stdout.write_all(&protocol::wire::frames::encode(message).unwrap()).await.unwrap();
     }
     async fn receive(&mut self) -> ToAgent {
         let mut frame = vec![0; 4];
@@ -38,14 +34,14 @@ impl FakeAgent {
         let length = u32::from_le_bytes([frame[0], frame[1], frame[2], frame[3] & 0x7f]) as usize;
         frame.resize(4 + length, 0);
         self.stdin.read_exact(&mut frame[4..]).await.unwrap();
-        messages::read_frame(&mut frame.as_slice()).unwrap().unwrap()
+        protocol::wire::frames::read_frame(&mut frame.as_slice()).unwrap().unwrap()
     }
 }
 
 async fn connect_to_fake(contents: ContentStore, exit_code: i32) -> (Agent, FakeAgent) {
     let hello = Hello::new("app".into(), String::new());
-    let (agent, mut fake) = connect_with_hello(hello, contents, exit_code).await;
-    assert!(matches!(fake.receive().await, ToAgent::Begin));
+    let (agent, fake) = connect_with_hello(hello, contents, exit_code).await;
+
     (agent.unwrap(), fake)
 }
 
@@ -80,26 +76,7 @@ async fn an_agent_of_another_version_is_refused() {
     let error = connect_with_hello(hello, ContentStore::default(), 0).await.0.err().unwrap();
     assert_eq!(
         error.summary,
-        format!("the agent on web has version 9.9.9, not {}", messages::VERSION)
-    );
-}
-
-#[tokio::test]
-async fn an_agent_that_predates_the_messages_is_refused() {
-    let released = messages::FromAgent::Hello {
-        version: messages::VERSION.into(),
-        user: "app".into(),
-        owed: Vec::new(),
-        tree: String::new(),
-        claimed: None,
-        notices: Vec::new(),
-    };
-    let decoded = messages::decode(&messages::encode(&released).unwrap()[4..]).unwrap();
-    let FromAgent::Hello(hello) = decoded else { panic!("{decoded:?}") };
-    let error = connect_with_hello(hello, ContentStore::default(), 0).await.0.err().unwrap();
-    assert_eq!(
-        error.summary,
-        format!("the agent on web is from an earlier build of version {}", messages::VERSION)
+        format!("the agent on web has version 9.9.9, not {}", protocol::wire::VERSION)
     );
 }
 
@@ -150,7 +127,9 @@ async fn streamed_changes_come_first() {
     let changes = |names: &[&str]| {
         names
             .iter()
-            .map(|name| Change::new(protocol::change::Action::Create, "file", *name))
+            .map(|name| {
+                Change::new(protocol::change::Action::Create, protocol::kind::Kind::File, *name)
+            })
             .collect()
     };
     fake.send(&FromAgent::Changes { id: request.id, after: 0, changes: changes(&["a", "wrong"]) })
@@ -171,7 +150,7 @@ async fn streamed_changes_come_first() {
 async fn small_blobs_are_batched() {
     let contents = ContentStore::default();
     let small = ["a", "b"].map(|text| contents.store(text.into()));
-    let large = contents.store(vec![0; messages::MAX_BATCHED_BLOB_BYTES as usize + 1]);
+    let large = contents.store(vec![0; protocol::wire::MAX_BATCHED_BLOB_BYTES as usize + 1]);
     let (_agent, mut fake) = connect_to_fake(contents, 0).await;
     fake.send(&FromAgent::NeedSmallBlobs(vec![
         small[0].clone(),

@@ -4,8 +4,7 @@
 //! The agent only caches them by their digests, so a wrong guess costs nothing but bandwidth.
 
 use crate::contents::ContentStore;
-use protocol::messages::SmallBlob;
-use protocol::wire::Request;
+use protocol::wire::{Request, SmallBlob};
 use std::collections::VecDeque;
 use std::io::Read;
 

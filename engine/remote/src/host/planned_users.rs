@@ -7,10 +7,8 @@ use host::overlay::Overlay;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
 use protocol::change::Action;
-use protocol::messages::{Response, Status};
-use protocol::model::kind::Kind;
 use protocol::value::{Map, Value};
-use protocol::wire::{Completion, Mode, Request};
+use protocol::wire::{Mode, Request, Response, Status};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use transport::bus::Bus;
@@ -23,7 +21,7 @@ impl Host {
         &self,
         user: &str,
         request: Box<Request>,
-    ) -> Option<Result<Completion>> {
+    ) -> Option<Result<Response>> {
         let overlay_holder =
             self.overlay_holders.overlay_holder_for(&self.started_agents()).await?;
         let overlay = match overlay_holder.take_overlay().await {
@@ -43,16 +41,14 @@ impl Host {
             Ok(answer) => await_response(answer).await,
             Err(error) => Err(error),
         };
-        Some(answer.map(|completion| {
-            let mut response = completion.response;
+        Some(answer.map(|mut response| {
             if let Some(Value::Map(facts)) = response.returns.get_mut("ansible_facts") {
                 rewrite_user_facts(user, home.as_deref(), Arc::make_mut(facts));
             }
-            Completion {
-                response: adjust_for_planned_user(user, response, is_home_known),
-                // Another user's view of the host cannot be compared with a later one.
+            // Another user's view of the host cannot be compared with a later one.
+            Response {
                 present_changes: None,
-                ..completion
+                ..adjust_for_planned_user(user, response, is_home_known)
             }
         }))
     }
@@ -157,9 +153,8 @@ fn adjust_for_planned_user(user: &str, mut response: Response, is_home_known: bo
         };
     }
     let creations = response.changes.iter_mut().filter(|change| change.action == Action::Create);
-    for field in creations
-        .filter(|change| Kind::of(&change.kind).is_path())
-        .flat_map(|change| &mut change.fields)
+    for field in
+        creations.filter(|change| change.kind.get().is_path()).flat_map(|change| &mut change.fields)
     {
         match field.name.as_str() {
             "owner" => field.after = Value::str(user),

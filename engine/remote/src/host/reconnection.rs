@@ -128,7 +128,7 @@ impl Host {
         user: Option<&Become>,
         interruption: &Interruption,
         retries: u32,
-    ) -> Option<(Arc<Agent>, Vec<protocol::wire::Completion>)> {
+    ) -> Option<(Arc<Agent>, Vec<protocol::wire::Response>)> {
         for attempt in 0..retries {
             pause_before_retry(attempt).await;
             let collected = async {

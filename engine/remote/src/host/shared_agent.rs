@@ -7,7 +7,7 @@ use crate::startup::bootstrap::{self, AgentLocation, AgentProcess, SHARED_DIR};
 use crate::startup::launcher::Launcher;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
-use protocol::messages::RunIdentity;
+use protocol::wire::RunIdentity;
 use transport::{Become, StartError};
 
 impl Host {

@@ -11,7 +11,7 @@ use crate::program::Program;
 use crate::startup::executable::{Executable, UploadFormat};
 use formats::sealed_stream::{self, KeyPair};
 use language::diagnostic::{Diagnostic, Kind, Result};
-use protocol::messages::RunIdentity;
+use protocol::wire::RunIdentity;
 pub(crate) use script::{AgentLocation, SHARED_DIR, SYSTEM_PATH};
 use script::{arguments, script};
 use std::path::Path;

@@ -64,13 +64,12 @@ fn log_line(mut frame: &[u8]) -> Option<String> {
         return None;
     }
     let ToAgent::Run(request) = ToAgent::read_frame(&mut frame).ok()?? else { return None };
-    if !matches!(request.operation, Operation::RunModule) {
+    if !matches!(request.operation, Operation::RunModule | Operation::StartJob(_)) {
         return None;
     }
     let verb = if request.is_live() { "apply" } else { "plan" };
     // Only tasks are checked for secrets, and only built-in modules declare which arguments have any.
     let is_checked = !request.recording.task_id.is_empty()
-        && request.module != host::processes::background::ASYNC_WRAPPER_MODULE
         && !modules::registry::traits(&request.module).runs_external_module;
     let arguments = if request.secrecy.has_secrets || !is_checked {
         "(redacted)".to_owned()

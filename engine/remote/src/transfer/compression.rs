@@ -1,6 +1,7 @@
 //! Compresses content for remote hosts if that speeds up the transfer.
 
-use protocol::messages::{self, MAX_CONTENT_CHUNK_BYTES};
+use protocol::wire;
+use protocol::wire::frames::MAX_CONTENT_CHUNK_BYTES;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -101,7 +102,7 @@ impl Compression {
             return frame;
         }
         let (size, started_at) = (frame.len(), Instant::now());
-        let compressed = messages::compress_frame(frame);
+        let compressed = wire::frames::compress_frame(frame);
         if compressed.len() == size {
             self.chunks_to_skip = CHUNKS_TO_SKIP;
         } else {
@@ -116,7 +117,7 @@ mod tests {
     use super::*;
 
     fn frame() -> Vec<u8> {
-        messages::encode(&"a line\n".repeat(MAX_CONTENT_CHUNK_BYTES / 6)).unwrap()
+        wire::frames::encode(&"a line\n".repeat(MAX_CONTENT_CHUNK_BYTES / 6)).unwrap()
     }
 
     #[test]

@@ -5,7 +5,7 @@ use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::file_cache::FileCache;
 use protocol::byte_text;
-use protocol::messages::{MAX_BATCHED_BLOB_BYTES, SmallBlob};
+use protocol::wire::{MAX_BATCHED_BLOB_BYTES, SmallBlob};
 use std::collections::{HashMap, VecDeque};
 use std::fs::File;
 use std::io::{self, Read};
@@ -71,7 +71,6 @@ impl ContentStore {
     }
 
     /// Like `store_file`, for a file whose content the caller has just read.
-    #[doc(hidden)]
     pub fn store_read_file(&self, path: &Path, content: &[u8]) -> String {
         self.register_file(path, digest::content_hash(content))
     }

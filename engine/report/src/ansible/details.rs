@@ -48,7 +48,6 @@ impl ResultLayout {
     }
 
     /// Selects the layout of the `debug` callback, which prints output and messages as plain text.
-    #[doc(hidden)]
     pub fn with_text_sections(self, has_text_sections: bool) -> ResultLayout {
         ResultLayout { has_text_sections, ..self }
     }
@@ -224,12 +223,13 @@ mod tests {
         let name = TaskInfo {
             id: 1,
             name: "t".into(),
+            role: None,
             module: module.into(),
             place: String::new(),
             path: Default::default(),
             at: None,
             handler: false,
-            checks: false,
+            is_check_mode: false,
             register: None,
             task: None,
         };

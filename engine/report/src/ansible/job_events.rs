@@ -63,15 +63,6 @@ pub(super) fn now() -> String {
 }
 
 impl JobEvents {
-    /// Starts job events for this playbook if ansible-runner started the program, else returns
-    /// `None`.
-    pub fn start_if_under_runner(playbook: &str) -> Option<JobEvents> {
-        JobEvents::start_with_listeners(
-            playbook,
-            JobEvents::runner_listener().into_iter().collect(),
-        )
-    }
-
     /// Returns the listener that writes events for ansible-runner, if that started this program.
     pub fn runner_listener() -> Option<Box<dyn Listener>> {
         JobFiles::from_environment().map(|files| Box::new(files) as Box<dyn Listener>)
@@ -172,7 +163,7 @@ impl JobEvents {
             lock(&self.state).task_uuids.insert(task.id, uuid.clone());
             uuid
         });
-        let (role, task_name) = task.role_and_name();
+        let (role, task_name) = (task.role.as_deref(), task.own_name());
         let location = task.at.as_ref().map(|at| {
             let path = std::path::absolute(at.source.path())
                 .unwrap_or_else(|_| at.source.path().to_path_buf());

@@ -6,7 +6,7 @@
 use super::job_events::{DETAILS_FIELD, JobEvent, Listener, now};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use language::unstable::setting;
+use language::configuration::setting;
 use protocol::arguments::FromValue;
 use protocol::value::Value;
 use serde_json::{Map, Value as Json, json};

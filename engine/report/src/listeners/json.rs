@@ -15,7 +15,7 @@ pub struct JsonOutput {
 
 /// Returns the current UTC time in RFC 3339, to the second.
 fn now() -> String {
-    plan::saved::now()
+    plan::document::now()
 }
 
 /// Returns the JSON entry of a play or task that starts at this moment.

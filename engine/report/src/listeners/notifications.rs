@@ -98,7 +98,7 @@ impl Notifier {
             .cloned()
             .collect();
         json!({
-            "playbook": string_field(data, "playbook"), "status": run_status(data), "started": self.started, "ended": plan::saved::now(),
+            "playbook": string_field(data, "playbook"), "status": run_status(data), "started": self.started, "ended": plan::document::now(),
             "user": remote::user_at_machine(), "hosts": hosts, "failures": failures,
         })
     }

@@ -46,7 +46,6 @@ impl PythonCallbacks {
 
     /// Like `start`. Calls `stop_run` if a plugin ends the run, tries to change it, or does not work
     /// before the first task.
-    #[doc(hidden)]
     pub fn start_with_stop(
         callbacks: &[Callback],
         has_stdout_callback: bool,
@@ -85,7 +84,6 @@ impl PythonCallbacks {
     }
 
     /// Returns true if a plugin could end the run between two tasks.
-    #[doc(hidden)]
     pub fn may_stop_between_tasks(&self) -> bool {
         self.stop_run.is_some()
             && lock(&self.process).as_ref().is_some_and(Callbacks::receives_tasks)

@@ -172,6 +172,7 @@ mod tests {
         };
         PlannedTask {
             name: name.into(),
+            role: None,
             module: "m".into(),
             place: format!("site.yaml:{}", name.len()),
             path: name.into(),

@@ -6,7 +6,7 @@ use crate::similar_messages::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
 use plan::{HostResult, PlannedChange};
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::protection::{Destruction, FILE_COUNT_FIELD, MIN_FILE_COUNT_FIELD};
 use std::collections::HashSet;
 
@@ -145,7 +145,7 @@ pub(crate) fn collect<'a>(
                 task: outline.task_label(task),
                 kind: &change.kind,
                 delegate: row.delegate.as_deref(),
-                is_drift: overview.annotations.is_drift(play_index, task_index, host, Some(number)),
+                is_drift: overview.document.is_drift(play_index, task_index, host, Some(number)),
                 destruction,
                 is_unknown: row.is_unknown() || change.brought_by.is_some(),
             };

@@ -19,9 +19,6 @@ use sha2::{Digest, Sha256};
 use terminal::escape::escape_html;
 pub use timeline::{TaskTimings, Timeline};
 
-#[doc(hidden)]
-pub use crate::compat::plan_html::*;
-
 const PAGE: &str = include_str!("html/page.html");
 const STYLE: &str = include_str!("html/page.css");
 const SCRIPT: &str = include_str!("html/page.js");
@@ -50,11 +47,11 @@ impl Page<'_> {
             None => overview.title(),
             Some(_) => to_past_tense(&overview.title()),
         };
-        let outline = Outline::of(overview.plan, &overview.annotations.causes);
+        let outline = Outline::of(overview.plan, &overview.document.causes);
         let certainty_summary = outline
             .certainty
             .summarize(|task| format!("{} ({})", task.name, task.location))
-            .filter(|_| !overview.annotations.is_diff)
+            .filter(|_| !overview.document.is_diff)
             .map(|(certainty_summary, causes)| {
                 let items: String =
                     causes.iter().map(|line| format!("<li>{}</li>", escape_html(line))).collect();
@@ -63,7 +60,7 @@ impl Page<'_> {
                     escape_html(&certainty_summary)
                 )
             });
-        let allowance = overview.annotations.allowance().map(|lines| {
+        let allowance = overview.document.allowance().map(|lines| {
             format!("<p class=\"quiet\">{}</p>", escape_html(&lines.join(" ").replace('`', "")))
         });
         let mut environment = Environment::empty();
@@ -164,6 +161,7 @@ mod tests {
         };
         let task = PlannedTask {
             name: HOSTILE.into(),
+            role: None,
             module: HOSTILE.into(),
             place: "site.yaml:1".into(),
             path: "1/site.yaml:1".into(),

@@ -21,7 +21,7 @@ pub fn render(plan: &Plan) -> String {
 /// Renders the plan as XML, with further suites for the verdicts of rules, and for the resources
 /// that a diff finds no longer declared.
 pub fn render_overview(overview: &Overview<'_>) -> String {
-    let (plan, verdicts) = (overview.plan, &overview.annotations.verdicts);
+    let (plan, verdicts) = (overview.plan, &overview.document.verdicts);
     let mut out = String::from(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"engine plan\">\n",
     );
@@ -51,10 +51,10 @@ pub fn render_overview(overview: &Overview<'_>) -> String {
         }
         out.push_str("  </testsuite>\n");
     }
-    if overview.annotations.is_diff && !plan.left.is_empty() {
+    if overview.document.is_diff && !plan.left.is_empty() {
         write_undeclared(&mut out, &plan.left);
     }
-    for list in overview.annotations.review.iter().flat_map(review::lists) {
+    for list in overview.document.review.iter().flat_map(review::lists) {
         write_review_list(&mut out, &list);
     }
     if !verdicts.is_empty() {
@@ -185,6 +185,7 @@ mod tests {
         ];
         let task = PlannedTask {
             name: "<Write>".into(),
+            role: None,
             module: "copy".into(),
             place: "site.yaml:3".into(),
             path: "1/site.yaml:3".into(),

@@ -34,13 +34,12 @@ pub fn render(plan: &Plan, max_bytes: usize) -> String {
 
 /// Renders a plan as `render` does, with its origin, counts per group and rule verdicts.
 pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
-    let outline = Outline::of(overview.plan, &overview.annotations.causes);
+    let outline = Outline::of(overview.plan, &overview.document.causes);
     let (parts, unchanged_hosts) = outline
         .render_parts(overview, |task_summary, task, row| render_task(task_summary, task, row));
     let mut shown = ShownContents::default();
-    let annotations = overview.annotations;
-    let counts_hosts =
-        annotations.placeholder_hosts.is_empty() && annotations.role_platforms.is_empty();
+    let document = overview.document;
+    let counts_hosts = document.placeholder_hosts.is_empty() && document.role_platforms.is_empty();
     let sections: Vec<Section> =
         parts.iter().flat_map(|part| render_part(part, &mut shown, counts_hosts)).collect();
     let mut out =

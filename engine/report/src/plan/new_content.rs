@@ -3,8 +3,8 @@
 use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, PartialContent};
+use protocol::kind::Kind;
 use protocol::model::format1::read_text;
-use protocol::model::kind::Kind;
 use std::collections::HashMap;
 
 /// Longer content is folded.

@@ -15,14 +15,13 @@ use plan::causes::Cause;
 use plan::unified_diff::unified;
 use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::{Action, PartialContent};
+use protocol::kind::Kind;
 use protocol::model::format1::{is_unknown, read_gap};
-use protocol::model::kind::Kind;
 use protocol::model::text::Gap;
-use protocol::unstable::withheld::NOT_SHOWN;
 use protocol::value::Value;
+use protocol::withheld::NOT_SHOWN;
 use std::borrow::Cow;
-use std::collections::BTreeSet;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::hash::Hash;
 use terminal::escape::escape_single_line;
 use trees::LargeTrees;
@@ -77,7 +76,7 @@ impl<'a> TaskLabel<'a> {
     /// removed.
     pub(crate) fn of(task: &'a PlannedTask, directory: &str) -> TaskLabel<'a> {
         TaskLabel {
-            name: task.role_and_name().1,
+            name: task.own_name(),
             location: task.place.strip_prefix(directory).unwrap_or(&task.place),
         }
     }
@@ -258,12 +257,12 @@ impl<'a> Outline<'a> {
                     continue;
                 }
                 let Some(selected) =
-                    overview.annotations.filter_by_drift((number, at, host), row, part.is_drift)
+                    overview.document.filter_by_drift((number, at, host), row, part.is_drift)
                 else {
                     continue;
                 };
                 let label = self.task_label(task);
-                let group = match (play.undeclared, task.role_and_name().0) {
+                let group = match (play.undeclared, task.role.as_deref()) {
                     (true, _) => Group::Undeclared,
                     (false, Some(role)) => Group::Role(role),
                     (false, None) => Group::Play,

@@ -4,9 +4,8 @@ use super::review::{self, List, Prominence};
 use super::text::{format_hosts_abbreviated, summary, summary_counts};
 use crate::similar_messages::normalize_for_grouping;
 use indexmap::{IndexMap, IndexSet};
-use plan::annotations::Annotations;
+use plan::document::PlanDocument;
 use plan::review::FileStatus;
-use plan::saved::{Extras, PlanOptions, SavedPlan};
 use plan::unreported::Unreported;
 use plan::{HostResult, Plan, PlannedChange, PlannedTask, Totals};
 use protocol::change::Action;
@@ -20,15 +19,15 @@ const MAX_NAMED_COMMITS: usize = 3;
 /// off the last ones.
 const COLUMNS: [&str; 6] = ["Failed", "Remove", "Create", "Change", "Run", "Unknown"];
 
-static NO_ANNOTATIONS: LazyLock<Annotations> = LazyLock::new(Annotations::default);
+static EMPTY_DOCUMENT: LazyLock<PlanDocument> = LazyLock::new(PlanDocument::default);
 
 /// A plan, with everything that is known about it.
 #[derive(Clone, Copy)]
 pub struct Overview<'a> {
     pub(crate) plan: &'a Plan,
-    pub(crate) annotations: &'a Annotations,
-    command: Option<&'a PlanOptions>,
-    pub(crate) extras: Option<&'a Extras>,
+    pub(crate) document: &'a PlanDocument,
+    /// False if the reader has just typed the command that made the plan.
+    shows_origin: bool,
 }
 
 /// A top-level division of a report: the commit's changes, the drift, or all changes together.
@@ -64,37 +63,23 @@ pub(crate) struct Failure<'a> {
 
 impl<'a> Overview<'a> {
     /// Creates the overview of a saved plan.
-    pub fn new(
-        saved: &'a SavedPlan,
-        extras: &'a Extras,
-        annotations: &'a Annotations,
-    ) -> Overview<'a> {
-        Overview {
-            plan: &saved.plan,
-            annotations,
-            command: Some(&saved.command),
-            extras: Some(extras),
-        }
+    pub fn new(document: &'a PlanDocument) -> Overview<'a> {
+        Overview { plan: &document.plan, document, shows_origin: true }
     }
 
-    /// Creates the overview of a plan that is about to be applied.
-    #[doc(hidden)]
-    pub fn before_apply(
-        plan: &'a Plan,
-        extras: &'a Extras,
-        annotations: &'a Annotations,
-    ) -> Overview<'a> {
-        Overview { plan, annotations, command: None, extras: Some(extras) }
+    /// Creates the overview of a plan that is about to be applied. `plan` is shown instead of the document's own.
+    pub fn before_apply(plan: &'a Plan, document: &'a PlanDocument) -> Overview<'a> {
+        Overview { plan, document, shows_origin: false }
     }
 
-    /// Creates the overview of a plan without its origin or annotations.
+    /// Creates the overview of nothing but a plan's changes.
     pub(crate) fn of_plan(plan: &'a Plan) -> Overview<'a> {
-        Overview { plan, annotations: &NO_ANNOTATIONS, command: None, extras: None }
+        Overview::before_apply(plan, &EMPTY_DOCUMENT)
     }
 
     /// Returns the one-line summary.
     pub(crate) fn title(&self) -> String {
-        if self.annotations.is_diff { self.title_with_changed_hosts() } else { summary(self.plan) }
+        if self.document.is_diff { self.title_with_changed_hosts() } else { summary(self.plan) }
     }
 
     /// Returns a summary that names or counts the hosts that change. A diff has "no changes" only if
@@ -112,35 +97,35 @@ impl<'a> Overview<'a> {
         if let Some(last) = counts.last_mut().filter(|_| !hosts.is_empty()) {
             *last += &format!(" on {}", self.describe_hosts(Vec::from_iter(hosts), false));
         }
-        counts.extend(self.annotations.review.iter().flat_map(review::title_counts));
+        counts.extend(self.document.review.iter().flat_map(review::title_counts));
         if counts.is_empty() {
-            let files = self.annotations.review.iter().flat_map(|review| &review.files);
+            let files = self.document.review.iter().flat_map(|review| &review.files);
             counts.push(match files.filter(|file| file.status == FileStatus::HasEffects).count() {
-                0 if !self.annotations.role_platforms.is_empty() => {
+                0 if !self.document.role_platforms.is_empty() => {
                     "no changes on the placeholder hosts".to_owned()
                 }
                 0 => "no changes".to_owned(),
                 count => format!("{} with effects", pluralize(count, "file")),
             });
         }
-        let label = if self.annotations.is_diff { "Diff" } else { "Plan" };
+        let label = if self.document.is_diff { "Diff" } else { "Plan" };
         format!("{label}: {}.", counts.join(", "))
     }
 
     /// Returns true for a diff that has nothing to report but the files that it has not evaluated.
     pub(crate) fn is_diff_without_findings(&self) -> bool {
-        let Some(review) = &self.annotations.review else { return false };
+        let Some(review) = &self.document.review else { return false };
         summary_counts(self.plan).is_empty()
             && self.plan.left.is_empty()
             && self.plan.warnings.is_empty()
-            && !self.annotations.is_rejected()
+            && !self.document.is_rejected()
             && review::lists(review).iter().all(|list| list.prominence == Prominence::Footnote)
     }
 
     /// Names some hosts, or unless `names_all`, counts them if there are several. Placeholders are
     /// never counted. The text is not escaped.
     pub(crate) fn describe_hosts(&self, mut hosts: Vec<&str>, names_all: bool) -> String {
-        let Annotations { placeholder_hosts, role_platforms, .. } = self.annotations;
+        let PlanDocument { placeholder_hosts, role_platforms, .. } = self.document;
         if !role_platforms.is_empty() {
             let all: BTreeSet<&String> = role_platforms.values().collect();
             let own: BTreeSet<&str> = hosts
@@ -186,14 +171,16 @@ impl<'a> Overview<'a> {
 
     /// Returns the lists of a diff that belong in one part of the report.
     pub(super) fn review_lists(&self, prominence: Prominence) -> Vec<List> {
-        let lists = self.annotations.review.iter().flat_map(review::lists);
+        let lists = self.document.review.iter().flat_map(review::lists);
         lists.filter(|list| list.prominence == prominence).collect()
     }
 
     /// Returns the labels and values that say what was planned. They are not escaped.
     pub(crate) fn origin_details(&self) -> Vec<(&'static str, String)> {
-        let Some((command, extras)) = self.command.zip(self.extras) else { return Vec::new() };
-        let commits = &extras.commits;
+        if !self.shows_origin {
+            return Vec::new();
+        }
+        let PlanDocument { command, commits, .. } = self.document;
         let mut applied: Vec<String> =
             commits.last_applied.iter().take(MAX_NAMED_COMMITS).map(ToString::to_string).collect();
         applied
@@ -206,7 +193,7 @@ impl<'a> Overview<'a> {
             vec![("Commit", commits.commit.as_ref().map(ToString::to_string).unwrap_or_default())];
         entries.extend(self.comparison_sources());
         entries.push(("Last applied", applied.join(", ")));
-        if self.annotations.review.as_ref().is_none_or(|review| review.scopes.is_empty()) {
+        if self.document.review.as_ref().is_none_or(|review| review.scopes.is_empty()) {
             entries.push(("Inventory", command.inventory.join(", ")));
             entries.push(("Playbook", playbooks.join(", ")));
         }
@@ -222,7 +209,7 @@ impl<'a> Overview<'a> {
     /// Returns the labels and values of the base revision, the snapshot and what a diff chose.
     pub(crate) fn comparison_sources(&self) -> Vec<(&'static str, String)> {
         let mut entries = Vec::new();
-        if let Some(base) = &self.annotations.base {
+        if let Some(base) = &self.document.base {
             let commit: String = base.commit.chars().take(10).collect();
             let is_commit_id = base.commit.starts_with(&base.revision);
             entries.push((
@@ -230,17 +217,17 @@ impl<'a> Overview<'a> {
                 if is_commit_id { commit } else { format!("{} ({commit})", base.revision) },
             ));
         }
-        if let Some(snapshot) = &self.annotations.snapshot {
+        if let Some(snapshot) = &self.document.snapshot {
             let age = format_age(snapshot.age_seconds);
             entries.push(("Snapshot", format!("{age} old ({})", snapshot.recorded_at)));
-        } else if self.annotations.is_diff && self.annotations.role_platforms.is_empty() {
+        } else if self.document.is_diff && self.document.role_platforms.is_empty() {
             entries.push(("Snapshot", "none, so facts are unknown".into()));
         }
-        if self.annotations.role_platforms.is_empty() {
-            entries.extend(self.annotations.review.iter().flat_map(review::scope_details));
+        if self.document.role_platforms.is_empty() {
+            entries.extend(self.document.review.iter().flat_map(review::scope_details));
         } else {
             let hosts: Vec<&str> =
-                self.annotations.role_platforms.keys().map(String::as_str).collect();
+                self.document.role_platforms.keys().map(String::as_str).collect();
             entries.push(("Placeholder hosts", hosts.join(", ")));
         }
         entries
@@ -248,12 +235,12 @@ impl<'a> Overview<'a> {
 
     /// Returns the actions that tasks perform without reporting a change.
     pub(crate) fn unreported(&self) -> &'a [Unreported] {
-        self.extras.and_then(|extras| extras.unreported.as_deref()).unwrap_or_default()
+        self.document.unreported()
     }
 
     /// Returns the parts of the report: the commit's changes and the drift, or one part for all.
     pub(crate) fn parts(&self) -> Vec<Part> {
-        if !self.annotations.separates_drift() {
+        if !self.document.separates_drift() {
             return vec![Part { heading: None, is_drift: false }];
         }
         vec![
@@ -265,7 +252,7 @@ impl<'a> Overview<'a> {
     /// Returns the counts per host group, affected groups first. Returns `None` if there is nothing
     /// to count, or if the hosts are in no groups.
     pub(crate) fn group_table(&self) -> Option<GroupTable> {
-        let groups = &self.annotations.groups;
+        let groups = &self.document.groups;
         if groups.keys().all(|name| name == "ungrouped") {
             return None;
         }
@@ -292,7 +279,7 @@ impl<'a> Overview<'a> {
         }
         // A diff evaluates only some hosts, so its unaffected groups are an arbitrary selection.
         rows.retain(|row| {
-            self.annotations.review.is_none() || row.counts.iter().any(|count| *count > 0)
+            self.document.review.is_none() || row.counts.iter().any(|count| *count > 0)
         });
         rows.sort_by_key(|row| row.counts.iter().all(|count| *count == 0));
         let columns: Vec<&str> = columns.into_iter().map(|index| COLUMNS[index]).collect();
@@ -319,7 +306,7 @@ impl<'a> Overview<'a> {
     /// They are a part of what the commit changes, so they are listed in full.
     pub(crate) fn undeclared_by_hosts(&self) -> IndexMap<Vec<&'a str>, Vec<&'a str>> {
         let mut hosts_by_resource: IndexMap<&'a str, IndexSet<&'a str>> = IndexMap::new();
-        for undeclared in self.plan.left.iter().filter(|_| self.annotations.is_diff) {
+        for undeclared in self.plan.left.iter().filter(|_| self.document.is_diff) {
             for resource in &undeclared.resources {
                 hosts_by_resource.entry(resource).or_default().insert(&undeclared.host);
             }
@@ -338,7 +325,7 @@ impl<'a> Overview<'a> {
         mut hosts: Vec<&'h str>,
     ) -> Vec<&'h str> {
         let mut listed: IndexSet<&str> = self.undeclared_by_hosts().into_keys().flatten().collect();
-        if let Some(review) = &self.annotations.review {
+        if let Some(review) = &self.document.review {
             if review.unevaluated_files().next().is_some() || !review.new_problems.is_empty() {
                 return Vec::new();
             }
@@ -354,8 +341,8 @@ impl<'a> Overview<'a> {
                 review.settings.iter().flat_map(|setting| &setting.hosts).map(String::as_str),
             );
         }
-        listed.extend(self.annotations.placeholder_hosts.iter().map(String::as_str));
-        listed.extend(self.annotations.role_platforms.keys().map(String::as_str));
+        listed.extend(self.document.placeholder_hosts.iter().map(String::as_str));
+        listed.extend(self.document.role_platforms.keys().map(String::as_str));
         hosts.retain(|host| !listed.contains(*host));
         hosts
     }

@@ -49,7 +49,7 @@ impl Attributes {
         }
         for field in change.notable_fields() {
             let name = match field.name.as_str() {
-                protocol::change::DIRECTORY_CONTENTS_FIELD => "recursively".into(),
+                protocol::kind::DIRECTORY_CONTENTS_FIELD => "recursively".into(),
                 name => escape::escape_single_line(name),
             };
             if let Some(size) = binary_content_size(field).filter(|_| !shows_context) {

@@ -18,9 +18,6 @@ use terminal::paint::{Paint, terminal_width};
 use terminal::plural::pluralize;
 use terminal::{escape, wrap};
 
-#[doc(hidden)]
-pub use crate::compat::text::*;
-
 /// Longer host lists are collapsed into ranges.
 const MAX_HOSTS_WITHOUT_RANGES: usize = 8;
 /// In a summary, a longer host list is cut to `ABBREVIATED_HOSTS` names.
@@ -80,14 +77,13 @@ pub fn render_overview(overview: &Overview<'_>, style: Style) -> String {
 }
 
 /// Renders a plan as `render_overview` does for stdout, but without folding new files.
-#[doc(hidden)]
 pub fn render_unfolded(overview: &Overview<'_>, verbose: bool) -> String {
     render_report(overview, Style::stdout(verbose), LongFiles::Complete)
 }
 
 fn render_report(overview: &Overview<'_>, style: Style, long_files: LongFiles) -> String {
     let (plan, paint) = (overview.plan, style.paint);
-    let outline = Outline::of(plan, &overview.annotations.causes);
+    let outline = Outline::of(plan, &overview.document.causes);
     let mut out = render_review(overview, Prominence::Leading, paint)
         + &render_changes(overview, &outline, style, long_files)
         + &render_review(overview, Prominence::Normal, paint)
@@ -162,7 +158,7 @@ fn render_changes(
     let (parts, unchanged_hosts) = outline
         .render_parts(overview, |_, task, row| vec![entries::render_task(task, row, style.all)]);
     let mut out = String::new();
-    let mut writer = SectionWriter::new(style, long_files, overview.annotations.is_diff);
+    let mut writer = SectionWriter::new(style, long_files, overview.document.is_diff);
     for (part, part_sections) in &parts {
         if let Some(heading) = part.heading {
             let none_suffix = if part_sections.sections.is_empty() { " none" } else { "" };

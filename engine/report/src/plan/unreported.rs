@@ -3,11 +3,11 @@
 
 use super::outline::format_machines;
 use super::text::{Style, format_hosts};
-use host::unstable::is_read_only_line;
+use host::processes::effects::is_read_only_line;
 use indexmap::IndexSet;
 use plan::Plan;
 use plan::unreported::Unreported;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::fmt::Write;
 use terminal::escape::markdown::{code, escape_inline};
 use terminal::paint::Paint;
@@ -128,7 +128,11 @@ fn text_section(heading: &str, entries: &[&Unreported], host_count: usize, paint
 
 /// Renders the list as folded Markdown sections of about `max_bytes` at most. Entries that do not
 /// fit are counted.
-pub fn render_markdown(entries: &[Unreported], host_count: usize, max_bytes: usize) -> String {
+pub(crate) fn render_markdown(
+    entries: &[Unreported],
+    host_count: usize,
+    max_bytes: usize,
+) -> String {
     let describe = |entry: &&Unreported| {
         let (sign, action, task) = describe_entry(entry, host_count);
         format!("{}: {}", code(&format!("{sign} {}", action.trim_end())), escape_inline(&task))

@@ -91,11 +91,10 @@ pub(crate) async fn run_action(ctx: &TaskContext<'_>, scope: &HostScope) -> Resu
     let mut result = if let Some((module, original)) = &original {
         let subject = subject::of(ctx, scope, &args);
         let run = Box::pin(original::run(ctx, scope, module, original, args));
-        Box::pin(ctx.run_reviewed(scope, subject, redactor.clone(), run)).await
+        Box::pin(ctx.run_reviewed(subject, redactor.clone(), run)).await
     } else if ctx.run.rules.reviewed_plan.get().is_some() {
         let subject = subject::of(ctx, scope, &args);
         Box::pin(ctx.run_reviewed(
-            scope,
             subject,
             redactor.clone(),
             dispatch(ctx, scope, &module_name, args),

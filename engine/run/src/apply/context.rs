@@ -26,8 +26,8 @@ use name::task_info;
 use plan::event::{Event, TaskInfo};
 use playbook::{Task, short_name};
 use probes::Probes;
-use protocol::messages;
 use protocol::value::{Map, Value};
+use protocol::wire;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use tokio::sync::{Mutex, OnceCell};
@@ -233,9 +233,9 @@ impl TaskContext<'_> {
 
     /// Returns the position of the task's requests in the host's queue. The agent uses it to refuse
     /// requests sent before a failure.
-    pub(crate) fn queue_position(&self) -> messages::QueuePosition {
+    pub(crate) fn queue_position(&self) -> wire::QueuePosition {
         let is_speculative = !self.snapshot.earlier_steps_finished && self.started.get().is_none();
-        messages::QueuePosition {
+        wire::QueuePosition {
             number: self.slot.number(),
             failures: self.snapshot.failures,
             ahead: is_speculative,

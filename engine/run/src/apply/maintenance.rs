@@ -3,8 +3,8 @@
 
 mod clones;
 pub(crate) mod drift;
+pub(crate) mod history;
 pub(crate) mod inject_drift;
-pub(crate) mod ledgers;
 pub(crate) mod pending_handlers;
 pub(crate) mod projects;
 pub(crate) mod prune;
@@ -34,6 +34,7 @@ fn recorded_task_info(
     Arc::new(TaskInfo {
         id: (hasher.finish() >> 32) as u32,
         name: name.into(),
+        role: None,
         module: module.into(),
         place: location.into(),
         // Saved plans identify a removal by this path.
@@ -44,7 +45,7 @@ fn recorded_task_info(
         },
         at: None,
         handler: false,
-        checks: check_mode,
+        is_check_mode: check_mode,
         register: None,
         task: None,
     })

@@ -44,11 +44,9 @@ use plan::event::Status;
 use playbook::short_name;
 use protocol::arguments::FromValue;
 use protocol::change::{Action as ChangeAction, Change};
-use protocol::messages::Status as WireStatus;
 use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
-use protocol::wire::{Mode, Permission, Planning, Request};
-use remote::unstable::record_uncertain_task;
+use protocol::wire::{Mode, Permission, Planning, Request, Status as WireStatus};
 use request::send_request;
 use target::{controller_target, resolve_target};
 
@@ -182,7 +180,7 @@ pub(crate) async fn run_with_content(
         args = partial_args.args;
     }
     if let Err(error) = (definition.check)(&args) {
-        let ansible_message = error.familiar.clone();
+        let ansible_message = error.ansible_message.clone();
         let mut result = ActionResult::task_error(&argument_diagnostic(ctx, error));
         if let Some(message) = ansible_message {
             result.returns.insert("msg".into(), message.into());
@@ -213,7 +211,15 @@ pub(crate) async fn run_with_content(
     if let Some(async_options) =
         job.filter(|_| ctx.run.mode.is_apply() && ctx.targeted_resources().is_none())
     {
-        return Box::pin(background::run(ctx, scope, &target, &name, args, async_options)).await;
+        return Box::pin(background::run(
+            ctx,
+            scope,
+            &target,
+            (&name, args),
+            &display,
+            async_options,
+        ))
+        .await;
     }
     // `creates` and `removes` depend only on files, so even a plan can determine whether the
     // command would run.
@@ -383,7 +389,9 @@ pub(crate) async fn mark_changes_unknown(
                     planning: Planning { placeholder_cause, ..Planning::default() },
                     ..Request::for_module(0, &module, args, Mode::PLAN, Permission::ReadOnly)
                 };
-                record_uncertain_task(&ctx.run.remotes, connection, user, Box::new(request), origin)
+                ctx.run
+                    .remotes
+                    .record_uncertain_task(connection, user, Box::new(request), origin)
                     .await
             }
             None => ctx.run.remotes.mark_content_unknown(connection, user, path, origin).await,

@@ -40,11 +40,11 @@ pub(super) use inspect::{
 use language::confinement::{Identity, IdentityBuilder, describe_identities};
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::{lock, read};
-use language::source::SourceLocation;
-use language::template::Condition;
-use language::unstable::offline::{
+use language::offline::{
     Cause, CauseKind, FileUse, is_tolerant, record_file, record_variable_directory,
 };
+use language::source::SourceLocation;
+use language::template::Condition;
 use language::vault::{REDACTED, Redaction};
 use plan::event::{Changed, Status};
 use playbook::controller_actions::{self, Trait};
@@ -234,6 +234,7 @@ fn origin(ctx: &TaskContext<'_>) -> Origin {
     Origin {
         task,
         playbook,
+        role: ctx.task_info.role.clone(),
         place: location,
         module: ctx.task_info.module.clone(),
         ..Origin::default()
@@ -387,6 +388,7 @@ fn declare_unreadable_sources(ctx: &TaskContext<'_>, collector: &Collector) {
             // It belongs to no task, so the hosts of all plays can share one entry.
             declaration.origin = Origin {
                 task: "variables".into(),
+                role: None,
                 module: "variables".into(),
                 place: file.clone(),
                 variables: vec![Path::new(".").join(file).display().to_string()],

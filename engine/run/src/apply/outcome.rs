@@ -12,15 +12,14 @@ use crate::vars::UncertainNames;
 use action_result::{ActionResult, FactOwner};
 use language::confinement::{self, IdentityBuilder};
 use language::diagnostic::{Diagnostic, Kind};
-use language::unstable::url_passwords;
+use language::url_passwords;
 use language::vault::REDACTED;
 use language::yaml::Node;
 use no_log::hide_change;
 use plan::calls::Call;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
 use protocol::change::Change;
-use protocol::unstable::private_keys;
-use protocol::value::{Map, Value, python_lines};
+use protocol::value::{Map, Value, private_keys, python_lines};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -256,6 +255,7 @@ impl TaskOutcome {
     /// and the like to the registered value. `register` labels that value if it is wholly unknown.
     pub(crate) fn of(result: ActionResult, register: &str) -> TaskOutcome {
         let ActionResult {
+            cause: _,
             status,
             changed,
             mut returns,
@@ -489,7 +489,8 @@ impl TaskOutcome {
     pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = UnreportedChange> {
         self.unreported.iter().map(|UnreportedChange { change, unknown, delegate }| {
             let name = url_passwords::redact(&change.name);
-            let change = Change::new(change.action, &change.kind, private_keys::redact(&name));
+            let change =
+                Change::new(change.action, change.kind.clone(), private_keys::redact(&name));
             UnreportedChange {
                 change: if self.hidden { hide_change(&change, Value::into_secret) } else { change },
                 unknown: *unknown,

@@ -225,9 +225,7 @@ async fn run_selected(
         let is_diff = language::confinement::is_active();
         let is_limited_diff = is_diff && !read(&run.fleet.inventory).select(&pattern)?.is_empty();
         if is_diff && !is_limited_diff {
-            language::unstable::offline::without_use(|| {
-                prepare_without_running(run, occurrence, dir)
-            })?;
+            language::offline::without_use(|| prepare_without_running(run, occurrence, dir))?;
         }
         // A diff limits itself to the hosts that a change can reach.
         if !may_have_no_hosts && !is_limited_diff {

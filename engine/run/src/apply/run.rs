@@ -31,7 +31,6 @@ pub(crate) mod secret_arguments;
 pub(crate) mod selection;
 mod uncleared_handlers;
 
-use crate::compat::settings::{Settings, released_settings};
 use crate::graph::compile::Compiler;
 use crate::vars::Fleet;
 use access::AccessChanges;
@@ -76,18 +75,12 @@ pub struct Run {
     pub remotes: Remotes,
     /// Receives all events.
     pub observer: Arc<dyn Observer>,
-    /// True for an apply, false for a plan.
-    #[cfg_attr(clippy, deprecated = "a copy for library callers; use `mode`")]
-    pub live: bool,
-    /// Options.
-    #[cfg_attr(clippy, deprecated = "a copy for library callers; use `options`")]
-    pub settings: Settings,
     /// A handle to this run, which `to_arc` upgrades.
     weak_self: Weak<Run>,
     /// What the run does.
     pub(crate) mode: Mode,
     /// The options from the command line and `ansible.cfg`.
-    pub(crate) options: RunOptions,
+    pub options: RunOptions,
     /// The state of each host: failures, notified handlers, counts.
     pub progress: Progress,
     /// The steps of each host that are in flight.
@@ -183,7 +176,6 @@ pub struct RunParts {
 }
 
 /// Creates a run without starting it.
-#[cfg_attr(clippy, expect(deprecated, reason = "the released fields must have values"))]
 pub fn new_run(parts: RunParts) -> Arc<Run> {
     language::files::planned::clear();
     transport::raise_open_file_limit(language::locks::read(&parts.fleet.inventory).hosts.len());
@@ -205,10 +197,10 @@ pub fn new_run(parts: RunParts) -> Arc<Run> {
         compiler: parts.compiler,
         remotes: parts.remotes,
         observer: parts.observer,
-        live: parts.mode.is_apply(),
+
         mode: parts.mode,
         selection: SelectionState::new(parts.options.start_at.clone()),
-        settings: released_settings(&parts.options),
+
         options: parts.options,
         progress: Progress::default(),
         queues: HostQueues::default(),
@@ -227,15 +219,8 @@ pub fn new_run(parts: RunParts) -> Arc<Run> {
         has_used_become: AtomicBool::new(false),
     });
     let this = Arc::downgrade(&run);
-    remote::unstable::set_become_lookup(&run.remotes, move |host| {
-        this.upgrade()?.configured_become_user(host).ok()
-    });
+    run.remotes.set_become_lookup(move |host| this.upgrade()?.configured_become_user(host).ok());
     run
-}
-
-/// Returns the options of a run.
-pub fn options_of(run: &Run) -> &RunOptions {
-    &run.options
 }
 
 /// Returns true if `--resume` would refuse one of the run's waves.
@@ -244,7 +229,7 @@ pub fn has_abandoned_wave(run: &Run) -> bool {
 }
 
 impl Run {
-    /// Returns the shared handle to this run, for public API methods that take `&self`.
+    /// Returns the shared handle to this run, for methods that take `&self`.
     pub(crate) fn to_arc(&self) -> Option<Arc<Run>> {
         self.weak_self.upgrade()
     }

@@ -116,7 +116,7 @@ async fn run_and_commit(
             });
         }
         Err(error) => {
-            if let Err(error) = language::unstable::offline::tolerate(error, &task.path) {
+            if let Err(error) = language::offline::tolerate(error, &task.path) {
                 run.stop_with_error(*error);
             }
             return Ok(None);
@@ -478,12 +478,7 @@ impl TaskContext<'_> {
         }
         for UnreportedChange { change, unknown, delegate } in outcome.redacted_unreported() {
             let (task, host) = (self.task_info.clone(), self.host.to_owned());
-            self.run.observer.notice(&match delegate {
-                Some(delegate) => {
-                    Notice::UnreportedOnDelegate { task, host, delegate, change, unknown }
-                }
-                None => Notice::Unreported { task, host, change, unknown },
-            });
+            self.run.observer.notice(&Notice::Unreported { task, host, delegate, change, unknown });
         }
     }
 

@@ -4,7 +4,7 @@ use crate::apply::play;
 use crate::apply::run::{PlayOccurrence, Run};
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
-use language::unstable::offline;
+use language::offline;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

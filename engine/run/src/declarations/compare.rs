@@ -11,7 +11,7 @@ use super::spool::Reader;
 use super::{Category, Declaration, Origin};
 pub use effects::{Effect, Effects};
 use indexmap::{IndexMap, IndexSet};
-use language::unstable::offline::UnevaluatedTask;
+use language::offline::UnevaluatedTask;
 pub use missing_roles::MissingRole;
 use plan::event::{Changed, Status};
 use plan::review::{HostChange, HostChangeKind, RemovedCommand, SettingChange, VariableChange};
@@ -28,7 +28,6 @@ use std::rc::Rc;
 
 /// How a revision differs from its base.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Comparison {
     /// The differences as changes. What is no longer declared is listed in [`Plan::left`].
     pub plan: Plan,
@@ -249,7 +248,10 @@ fn add_difference(
     let key = TaskKey { play: origin.play, name, location, delegate: delegate.clone(), certainty };
     let (_, task) = tasks.entry(key).or_insert_with(|| {
         let task = empty_task(&origin.task, &origin.module, &origin.place);
-        (position, PlannedTask { handler: origin.handler.is_some(), ..task })
+        (
+            position,
+            PlannedTask { role: origin.role.clone(), handler: origin.handler.is_some(), ..task },
+        )
     });
     let row = task.hosts.entry(host.to_owned()).or_insert(row);
     if !row.failed && (declaration.category != Category::Failure || !change.fields.is_empty()) {
@@ -260,6 +262,7 @@ fn add_difference(
 fn empty_task(name: &str, module: &str, location: &str) -> PlannedTask {
     PlannedTask {
         name: name.to_owned(),
+        role: None,
         module: module.to_owned(),
         place: location.to_owned(),
         path: "".into(),

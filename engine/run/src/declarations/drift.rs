@@ -1,7 +1,7 @@
 //! Separates the changes of a live plan that its commit causes from drift.
 
 use super::Comparison;
-use plan::annotations::Annotations;
+use plan::document::PlanDocument;
 use plan::{Plan, PlannedChange, PlannedResult};
 use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
@@ -21,7 +21,13 @@ struct HostDifferences<'a> {
 impl Comparison {
     /// Marks the changes of a live plan whose declarations are the same in the base revision. A change
     /// that is in doubt counts as caused by the commit.
-    pub fn mark_drift(&self, live: &Plan, annotations: &mut Annotations) {
+    pub fn mark_drift(&self, document: &mut PlanDocument) {
+        let live = std::mem::take(&mut document.plan);
+        self.mark_drift_of(&live, document);
+        document.plan = live;
+    }
+
+    fn mark_drift_of(&self, live: &Plan, document: &mut PlanDocument) {
         let mut hosts: HashMap<&str, HostDifferences<'_>> = HashMap::new();
         for host in self.plan.hosts() {
             hosts.entry(host).or_default();
@@ -53,7 +59,7 @@ impl Comparison {
                         && row.is_unknown()
                         && !differing.tasks.contains_key(task.place.as_str())
                     {
-                        annotations.mark_drift(play_index, task_index, host, None);
+                        document.mark_drift(play_index, task_index, host, None);
                     }
                     for (index, change) in row.changes.iter().enumerate() {
                         let is_from_commit = if play.undeclared {
@@ -62,7 +68,7 @@ impl Comparison {
                             differing.explains(&task.place, row, change)
                         };
                         if !is_from_commit {
-                            annotations.mark_drift(play_index, task_index, host, Some(index));
+                            document.mark_drift(play_index, task_index, host, Some(index));
                         }
                     }
                 }

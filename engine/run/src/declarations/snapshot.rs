@@ -137,7 +137,7 @@ impl Snapshot {
         Snapshot {
             format: FORMAT.into(),
             version: VERSION,
-            recorded_at: plan::saved::now(),
+            recorded_at: plan::document::now(),
             recorded_at_seconds: seconds_since_epoch(),
             contents: BTreeMap::new(),
             hosts: IndexMap::new(),

@@ -6,7 +6,6 @@ use serde_json::Value as Json;
 
 /// Everything that was found for a question.
 #[derive(Debug, Default, Serialize)]
-#[non_exhaustive]
 pub struct Explanation {
     /// The variable's values, at the start of plays or in the selected tasks.
     pub values: Vec<Answer<Variable>>,
@@ -20,7 +19,6 @@ pub struct Explanation {
 
 /// A result, with the hosts and the points in the playbook that share it.
 #[derive(Debug, Serialize)]
-#[non_exhaustive]
 pub struct Answer<T> {
     /// The hosts, in inventory order.
     pub hosts: Vec<String>,
@@ -33,7 +31,6 @@ pub struct Answer<T> {
 
 /// The start of a play, or a task.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
-#[non_exhaustive]
 pub struct Viewpoint {
     /// The play's name.
     pub play: String,
@@ -49,7 +46,6 @@ pub struct Viewpoint {
 
 /// A variable's value and where it comes from.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
-#[non_exhaustive]
 pub struct Variable {
     /// The name, with the path into its value.
     pub name: String,
@@ -98,7 +94,6 @@ pub enum Evaluation {
 
 /// One place that defines a variable.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
-#[non_exhaustive]
 pub struct Definition {
     /// The definition's effect on the value.
     pub status: DefinitionStatus,
@@ -135,7 +130,6 @@ pub enum DefinitionStatus {
 
 /// What a task does on a host, for one loop item.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize)]
-#[non_exhaustive]
 pub struct TaskUse {
     /// The module as written.
     pub module: String,

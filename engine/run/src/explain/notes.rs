@@ -3,7 +3,7 @@
 use indexmap::IndexSet;
 use language::confinement::describe_identities;
 use language::locks::lock;
-use language::unstable::offline::{self, Cause};
+use language::offline::{self, Cause};
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 

@@ -48,7 +48,7 @@ impl Scope for RecordingScope {
                 let parent = (name != "vars").then(|| name.to_owned());
                 Some(Binding::Scope(Arc::new(RecordingScope { inner, host, parent, reads })))
             }
-            binding if language::unstable::offline::is_marker(name) => binding,
+            binding if language::offline::is_marker(name) => binding,
             binding => {
                 let (name, keys) = match &self.parent {
                     Some(parent) => (parent.clone(), vec![Key::Name(name.to_owned())]),

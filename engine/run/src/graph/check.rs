@@ -118,7 +118,7 @@ fn argument_error(task: &Task, has_defaults: bool) -> Option<ArgumentError> {
             argument: None,
             message: "`set_fact` sets no variable".into(),
             hint,
-            familiar: None,
+            ansible_message: None,
         });
     }
     if let Some(action) = controller_actions::find(name) {
@@ -240,7 +240,7 @@ fn action_argument_error(
             argument: Some(invalid.clone()),
             message: format!("`{name}` has no argument `{invalid}`"),
             hint,
-            familiar: None,
+            ansible_message: None,
         });
     }
     let meta_action = task
@@ -258,7 +258,7 @@ fn action_argument_error(
             argument: None,
             message: format!("unknown `meta` action `{invalid}`"),
             hint: suggestion.or_else(|| Some(format!("it takes: {}", META_ACTIONS.join(", ")))),
-            familiar: Some(format!("invalid meta action requested: {invalid}")),
+            ansible_message: Some(format!("invalid meta action requested: {invalid}")),
         });
     }
     let missing = action
@@ -274,7 +274,7 @@ fn action_argument_error(
     };
     let ansible_message =
         (name == "include_tasks").then(|| format!("No file specified for {}", task.action.module));
-    Some(ArgumentError { argument: None, message, hint: None, familiar: ansible_message })
+    Some(ArgumentError { argument: None, message, hint: None, ansible_message: ansible_message })
 }
 
 /// Returns the first error in a module's `args`. With `has_defaults`, only unknown names are
@@ -296,7 +296,7 @@ fn module_argument_error(
             argument: Some(name.to_string()),
             message,
             hint: None,
-            familiar: None,
+            ansible_message: None,
         });
     }
     if let Err(error) = reject_unknown(module.name, args, declared) {
@@ -317,7 +317,7 @@ fn module_argument_error(
     match missing {
         Some(argument) if has_templates || is_completed_later => {
             let message = format!("`{}` needs the argument `{}`", module.name, argument.name);
-            Some(ArgumentError { argument: None, message, hint: None, familiar: None })
+            Some(ArgumentError { argument: None, message, hint: None, ansible_message: None })
         }
         _ if has_templates || is_completed_later => {
             let literal_args = task.action.args.iter().filter(|(_, node)| !has_template(node));
@@ -382,7 +382,7 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
         None => error.hint.into_iter().collect(),
     };
     // Keep Ansible's wording of the error, which playbooks may match on.
-    diagnostic.said = error.familiar;
+    diagnostic.ansible_message = error.ansible_message;
     diagnostic
 }
 

@@ -16,9 +16,9 @@ use super::{Context, Step, StepKind};
 use crate::vars::{Fleet, PlayInstance};
 use expander::PlayExpander;
 use language::diagnostic::{Diagnostic, Result};
+use language::offline;
 use language::source::SourceLocation;
 use language::template::Templates;
-use language::unstable::offline;
 use language::yaml::Node;
 use playbook::{Action, Item, Keywords, Loader, Task, Vars};
 use std::mem::take;
@@ -27,11 +27,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use unknown_tags::TagSurvey;
 
-pub use files::{find_task_file, missing_file_error};
+pub(crate) use files::find_task_file;
+pub use files::missing_file_error;
 pub use roles::RoleCall;
-
-#[doc(hidden)]
-pub use crate::compat::graph_compile::*;
 
 /// The nesting depth of imports, includes and roles beyond which recursion is assumed.
 const MAX_NESTING_DEPTH: usize = 50;
@@ -94,13 +92,13 @@ impl Compiler {
     }
 
     /// Allocates an id that no other step or block of the run has.
-    pub fn allocate_id(&self) -> u32 {
+    pub(crate) fn allocate_id(&self) -> u32 {
         self.next_id.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Expands a whole play: fact gathering, `pre_tasks`, roles, tasks and `post_tasks`, with
     /// handler flushes in between.
-    pub fn compile_play(
+    pub(crate) fn compile_play(
         &self,
         fleet: &Arc<Fleet>,
         play: &Arc<PlayInstance>,
@@ -194,7 +192,7 @@ impl Compiler {
     }
 
     /// Turns handlers into steps, numbered from `first`.
-    pub fn compile_handlers(
+    pub(crate) fn compile_handlers(
         &self,
         fleet: &Arc<Fleet>,
         play: &Arc<PlayInstance>,

@@ -3,16 +3,12 @@
 use super::dependencies::ExternalReads;
 use super::{Step, StepKind};
 use contract::module::Effects;
-use petgraph::Direction;
 use petgraph::stable_graph::{NodeIndex, StableDiGraph};
 use petgraph::visit::EdgeRef;
 use playbook::controller_actions::{self, Trait};
 use protocol::hash_map::IndexMap;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-
-#[doc(hidden)]
-pub use crate::compat::graph_dag::*;
 
 /// A play's graph. The target of an edge waits for its source.
 pub type Dag = StableDiGraph<Vertex, Edge>;
@@ -42,7 +38,7 @@ pub enum Vertex {
         hosts: Hosts,
     },
     /// An include or handler flush. More nodes are added here once all these hosts have reached it.
-    Unfold {
+    Expand {
         /// The include or flush.
         step: Arc<Step>,
         /// The hosts that it applies to.
@@ -58,7 +54,7 @@ pub enum Vertex {
     Gate,
     /// Hosts wait for each other here, because a failure of the step may end the play for all of
     /// them.
-    Meet {
+    Rendezvous {
         /// The preceding step.
         step: Arc<Step>,
         /// The hosts that wait.
@@ -136,7 +132,7 @@ pub fn append(
 
 /// Makes the nodes `after` wait for the newly added nodes `tails`. Each waits for its own host's
 /// tail or, if `waits_for_all_hosts` is true, for the tails of all hosts.
-pub fn insert_before(
+pub(crate) fn insert_before(
     dag: &mut Dag,
     after: &[(NodeIndex, Edge)],
     mut tails: Tails,
@@ -165,21 +161,10 @@ pub fn successors(dag: &Dag, node: NodeIndex) -> Vec<(NodeIndex, Edge)> {
 }
 
 /// Adds a barrier for these hosts after a node.
-pub fn add_barrier(dag: &mut Dag, after: NodeIndex, hosts: &Hosts) -> NodeIndex {
+pub(crate) fn add_barrier(dag: &mut Dag, after: NodeIndex, hosts: &Hosts) -> NodeIndex {
     let node = dag.add_node(Vertex::Barrier { hosts: hosts.clone() });
     dag.add_edge(after, node, Edge::Barrier);
     node
-}
-
-/// Makes `node` wait for every predecessor that `step` has on any host.
-pub fn copy_predecessors(dag: &mut Dag, node: NodeIndex, step: &Step) {
-    let is_step_node = |index: &NodeIndex| matches!(&dag[*index], Vertex::Run { step: other, .. } if other.id == step.id);
-    let step_nodes: Vec<NodeIndex> = dag.node_indices().filter(is_step_node).collect();
-    let predecessors: Vec<NodeIndex> = step_nodes
-        .into_iter()
-        .flat_map(|index| dag.neighbors_directed(index, Direction::Incoming))
-        .collect();
-    add_barrier_edges(dag, predecessors.into_iter(), node);
 }
 
 /// Makes a node wait for others, without duplicate edges.
@@ -205,8 +190,8 @@ struct GraphBuilder<'a> {
 
 impl GraphBuilder<'_> {
     /// Adds the nodes of one step for these hosts, with the barriers that it needs. An include or
-    /// handler flush gets an `Unfold` node, at which it is expanded during the run. If the step's
-    /// failure may end the play for all hosts, they wait for each other at a `Meet` node after it.
+    /// handler flush gets an `Expand` node, at which it is expanded during the run. If the step's
+    /// failure may end the play for all hosts, they wait for each other at a `Rendezvous` node after it.
     fn add(&mut self, step: &Arc<Step>) {
         let linear = self.rules.strategy == Strategy::Linear;
         let all_hosts = || self.hosts.clone();
@@ -215,7 +200,7 @@ impl GraphBuilder<'_> {
             StepKind::Task(_) | StepKind::Handler(..) if (self.rules.once)(step) => {
                 self.add_join_node(Vertex::Once { step: step.clone(), hosts: all_hosts() });
                 if step.is_include() {
-                    self.add_join_node(Vertex::Unfold { step: step.clone(), hosts: all_hosts() });
+                    self.add_join_node(Vertex::Expand { step: step.clone(), hosts: all_hosts() });
                 }
             }
             _ => {
@@ -237,7 +222,10 @@ impl GraphBuilder<'_> {
             }
         }
         if linear && step.task().is_some() && (self.rules.meets)(step) {
-            self.add_join_node(Vertex::Meet { step: step.clone(), hosts: self.hosts.clone() });
+            self.add_join_node(Vertex::Rendezvous {
+                step: step.clone(),
+                hosts: self.hosts.clone(),
+            });
         }
     }
 
@@ -262,7 +250,7 @@ impl GraphBuilder<'_> {
         let is_sync_point = |node: &NodeIndex| {
             matches!(
                 self.dag[*node],
-                Vertex::Barrier { .. } | Vertex::Once { .. } | Vertex::Meet { .. }
+                Vertex::Barrier { .. } | Vertex::Once { .. } | Vertex::Rendezvous { .. }
             )
         };
         if reads_other_hosts && !(predecessors.len() <= 1 && predecessors.iter().all(is_sync_point))
@@ -279,12 +267,12 @@ impl GraphBuilder<'_> {
     fn add_expansion_node(&mut self, step: &Arc<Step>) {
         if self.rules.strategy == Strategy::Linear {
             return self
-                .add_join_node(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
+                .add_join_node(Vertex::Expand { step: step.clone(), hosts: self.hosts.clone() });
         }
         for host in self.hosts.iter() {
             let node = self
                 .dag
-                .add_node(Vertex::Unfold { step: step.clone(), hosts: [host.clone()].into() });
+                .add_node(Vertex::Expand { step: step.clone(), hosts: [host.clone()].into() });
             if let Some(before) = self.tails.insert(host.clone(), node) {
                 self.dag.add_edge(before, node, Edge::Order);
             }
@@ -304,7 +292,7 @@ impl GraphBuilder<'_> {
 }
 
 /// Returns true if a step can observe other hosts, because of its module or its arguments.
-pub fn observes_other_hosts(step: &Step, rules: &OrderingRules<'_>) -> bool {
+pub(crate) fn observes_other_hosts(step: &Step, rules: &OrderingRules<'_>) -> bool {
     reaches_other_hosts(step) || (rules.needs)(step).others
 }
 

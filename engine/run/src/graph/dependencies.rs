@@ -18,9 +18,6 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-#[doc(hidden)]
-pub use crate::compat::graph_dependencies::*;
-
 /// Identifiers that let a template read variables by computed name.
 const DYNAMIC_VARIABLE_IDENTIFIERS: [&str; 2] = ["vars", "varnames"];
 
@@ -125,7 +122,7 @@ impl Dependencies {
 
     /// Returns an index of the variables of a play and its roles, layered over the shared index
     /// `shared`.
-    pub fn for_play(shared: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
+    pub(crate) fn for_play(shared: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
         let may_be_controller = |host: &String| {
             shared.controller_hosts.contains(host) || LOCALHOST_NAMES.contains(&host.as_str())
         };
@@ -144,7 +141,7 @@ impl Dependencies {
     }
 
     /// Indexes the task, block and role variables that are in scope for these steps.
-    pub fn index_variables(&mut self, steps: &[Arc<Step>]) {
+    pub(crate) fn index_variables(&mut self, steps: &[Arc<Step>]) {
         let mut seen = HashSet::new();
         for context in steps.iter().map(|step| &step.context) {
             // A `connection` keyword may make a host the controller.
@@ -197,7 +194,7 @@ impl Dependencies {
     }
 
     /// Returns what a step may read other than its own host.
-    pub fn external_reads(&mut self, step: &Step, play: &PlayInstance) -> ExternalReads {
+    pub(crate) fn external_reads(&mut self, step: &Step, play: &PlayInstance) -> ExternalReads {
         let Some(task) = step.task() else { return ExternalReads::default() };
         let mut identifiers = HashSet::new();
         let expressions = step

@@ -21,13 +21,14 @@ pub fn dot(plays: &[Play]) -> String {
     for (number, (name, dag)) in plays.iter().enumerate() {
         let _ = writeln!(out, "  subgraph cluster_{number} {{\n    label={};", dot_string(name));
         for node in dag.node_indices() {
-            let shape =
-                if matches!(dag[node], Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. })
-                {
-                    ", shape=point"
-                } else {
-                    ""
-                };
+            let shape = if matches!(
+                dag[node],
+                Vertex::Barrier { .. } | Vertex::Gate | Vertex::Rendezvous { .. }
+            ) {
+                ", shape=point"
+            } else {
+                ""
+            };
             let _ = writeln!(
                 out,
                 "    p{number}n{} [label={}{shape}];",
@@ -79,7 +80,7 @@ pub fn mermaid(plays: &[Play]) -> String {
         for node in dag.node_indices() {
             let id = format!("p{number}n{}", node.index());
             let _ = match dag[node] {
-                Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. } => {
+                Vertex::Barrier { .. } | Vertex::Gate | Vertex::Rendezvous { .. } => {
                     writeln!(out, "    {id}(( ))")
                 }
                 _ => writeln!(out, "    {id}[{}]", mermaid_text(&label(&dag[node]))),
@@ -108,11 +109,13 @@ fn label(vertex: &Vertex) -> String {
         Vertex::Once { step, hosts } => {
             format!("once for {} hosts: {}", hosts.len(), step_name(&step.kind))
         }
-        Vertex::Unfold { step, .. } => match step.kind {
+        Vertex::Expand { step, .. } => match step.kind {
             StepKind::Flush(_) => "run notified handlers".to_string(),
             _ => format!("expand: {}", step_name(&step.kind)),
         },
-        Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. } => "all hosts".to_string(),
+        Vertex::Barrier { .. } | Vertex::Gate | Vertex::Rendezvous { .. } => {
+            "all hosts".to_string()
+        }
     }
 }
 

@@ -11,9 +11,6 @@ use petgraph::stable_graph::{NodeIndex, StableDiGraph};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 
-#[doc(hidden)]
-pub use crate::compat::graph_scheduler::*;
-
 /// The result of a node: an optional modification of the graph after it. Added nodes must wait for
 /// this node, directly or indirectly. Its existing successors may be made to wait for the new
 /// nodes.
@@ -33,7 +30,7 @@ impl ReleaseHandle {
 
     /// Lets the successors of this node start while it still runs. The node cannot change the graph
     /// after that.
-    pub fn release_successors(&self) {
+    pub(crate) fn release_successors(&self) {
         // This fails only if the walk has ended, in which case nothing is waiting.
         let _ = self.release_sender.send(self.node);
     }

@@ -38,17 +38,18 @@ impl FactCache {
             return None;
         }
         let file: Json = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
-        parse_payload(file.get("__payload__")?)
+        parse_payload(file.get("__payload__")?.as_str()?)
     }
 
     /// Returns the host and the facts of a cache file, which may also be from Ansible 2.18 or earlier.
     /// `key` is its name without `fact_caching_prefix`.
-    #[doc(hidden)]
     pub fn parse_entry<'k>(key: &'k str, text: &str) -> Option<(&'k str, Map)> {
-        let file: Json = serde_json::from_str(text).ok()?;
+        let file = Value::parse_json(text).ok()?;
         match file.get("__payload__") {
-            Some(payload) => Some((key.strip_prefix(FORMAT_PREFIX)?, parse_payload(payload)?)),
-            None => Some((key, Value::from_json(&file).as_map()?.clone())),
+            Some(payload) => {
+                Some((key.strip_prefix(FORMAT_PREFIX)?, parse_payload(payload.as_str()?)?))
+            }
+            None => Some((key, file.as_map()?.clone())),
         }
     }
 
@@ -64,7 +65,7 @@ impl FactCache {
             let _ = std::fs::remove_file(path);
             return;
         }
-        let payload = Value::from(cacheable).to_json().to_string();
+        let payload = Value::from(cacheable).to_json_text();
         let _ = write_atomically(
             &self.folder,
             &path,
@@ -91,22 +92,23 @@ fn write_atomically(directory: &Path, path: &Path, bytes: &[u8]) -> std::io::Res
     Ok(())
 }
 
-fn parse_payload(payload: &Json) -> Option<Map> {
-    let facts: Json = serde_json::from_str(payload.as_str()?).ok()?;
-    Value::from_json(&strip_type_tags(facts)).as_map().cloned()
+fn parse_payload(payload: &str) -> Option<Map> {
+    strip_type_tags(&Value::parse_json(payload).ok()?).as_map().cloned()
 }
 
 /// Removes the type tags that Ansible adds to values.
-fn strip_type_tags(json: Json) -> Json {
-    match json {
-        Json::Object(mut map)
-            if map.contains_key("__ansible_type") && map.contains_key("value") =>
-        {
-            strip_type_tags(map.remove("value").unwrap_or_default())
+fn strip_type_tags(value: &Value) -> Value {
+    match value {
+        Value::Map(map) if let Some(inner) = map.get("__ansible_type").and(map.get("value")) => {
+            strip_type_tags(inner)
         }
-        Json::Object(map) => map.into_iter().map(|(k, v)| (k, strip_type_tags(v))).collect(),
-        Json::Array(items) => items.into_iter().map(strip_type_tags).collect(),
-        other => other,
+        Value::Map(map) => map
+            .iter()
+            .map(|(key, item)| (key.clone(), strip_type_tags(item)))
+            .collect::<Map>()
+            .into(),
+        Value::List(items) => Value::list(items.iter().map(strip_type_tags)),
+        other => other.clone(),
     }
 }
 

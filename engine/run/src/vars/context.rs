@@ -42,7 +42,7 @@ pub struct Context {
 
 impl Context {
     /// The innermost value of a keyword.
-    pub fn innermost_keyword(&self, name: &str) -> Option<&Node> {
+    pub(crate) fn innermost_keyword(&self, name: &str) -> Option<&Node> {
         self.others.get(name)?.last()
     }
 

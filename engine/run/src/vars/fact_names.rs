@@ -1,6 +1,6 @@
 //! The names of the facts that `setup` gathers.
 
-use language::unstable::offline::intended_name;
+use language::offline::intended_name;
 
 /// The names without `ansible_`. Each network interface has a fact too.
 pub(crate) const GATHERED_FACTS: &str = "\

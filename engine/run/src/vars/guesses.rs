@@ -3,10 +3,8 @@
 
 use super::{Fleet, HostScope, Origin, lock, may_name_group, read};
 use inventory::PLACEHOLDER_SOURCE;
-use language::template::{Binding, Scope};
-use language::unstable::offline::{
-    self, Cause, CauseKind, FileUse, UnreadableSource, unreadable_sources_in,
-};
+use language::offline::{self, Cause, CauseKind, FileUse};
+use language::template::{Binding, Scope, UnreadableSource, unreadable_sources_in};
 use protocol::model::text::Text;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex};

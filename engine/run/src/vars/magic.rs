@@ -3,8 +3,8 @@
 use super::scope::HostvarsScopes;
 use super::{PlayInstance, RoleInstance, VariableSources, read};
 use indexmap::IndexSet;
+use language::core_version;
 use language::template::{Binding, Scope};
-use language::unstable::core_version;
 use protocol::value::{Map, Value};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -127,7 +127,7 @@ fn host_variable(scope: &VariableSources, name: &str) -> Option<Binding> {
         return Some(Binding::Value(unknown));
     }
     match name {
-        "inventory_hostname" => Some(Binding::Value(Value::Str(host.name.clone()))),
+        "inventory_hostname" => Some(Binding::Value(Value::Str(host.name.clone().into()))),
         "inventory_hostname_short" => {
             value_binding(host.name.split('.').next().unwrap_or(&host.name))
         }

@@ -74,7 +74,7 @@ impl PendingView {
     /// Creates a fresh view with the pending steps of `view`, if any, plus one more step with these
     /// effects.
     #[must_use]
-    pub fn with_one_more_step(
+    pub(crate) fn with_one_more_step(
         view: Option<&PendingView>,
         effects: Arc<ExpectedEffects>,
     ) -> PendingView {
@@ -84,22 +84,22 @@ impl PendingView {
     }
 
     /// Records that a request built from this evaluation was sent.
-    pub fn set_sent(&self) {
+    pub(crate) fn set_sent(&self) {
         self.was_sent.store(true, Ordering::Relaxed);
     }
 
     /// Returns true if a request built from this evaluation was sent.
-    pub fn was_sent(&self) -> bool {
+    pub(crate) fn was_sent(&self) -> bool {
         self.was_sent.load(Ordering::Relaxed)
     }
 
     /// Invalidates this evaluation, because one that it depends on is invalid.
-    pub fn invalidate(&self) {
+    pub(crate) fn invalidate(&self) {
         self.is_invalid.store(true, Ordering::Relaxed);
     }
 
     /// Marks all earlier steps as finished, so that values read from now on are final.
-    pub fn mark_earlier_steps_finished(&self) {
+    pub(crate) fn mark_earlier_steps_finished(&self) {
         self.earlier_steps_finished.store(true, Ordering::Relaxed);
     }
 
@@ -119,7 +119,7 @@ impl PendingView {
 
     /// Returns true if the evaluation read state from other hosts that may not have reached this
     /// point in the play.
-    pub fn depends_on_pending_hosts(&self) -> bool {
+    pub(crate) fn depends_on_pending_hosts(&self) -> bool {
         self.depends_on_pending_hosts.load(Ordering::Relaxed)
     }
 
@@ -129,7 +129,7 @@ impl PendingView {
 
     /// Records a read that is valid only once all earlier steps have finished. Returns true if they
     /// have, and otherwise invalidates the evaluation.
-    pub fn require_earlier_steps_finished(&self) -> bool {
+    pub(crate) fn require_earlier_steps_finished(&self) -> bool {
         let have_finished = self.effects().is_empty();
         self.is_invalid.fetch_or(!have_finished, Ordering::Relaxed);
         have_finished

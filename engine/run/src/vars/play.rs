@@ -85,7 +85,11 @@ impl RoleRun {
     /// Returns true if `other` with these keywords duplicates this use: same role, parameters,
     /// variables, conditions, tags and other keywords. Returns false if this use is an import or
     /// include.
-    pub fn is_duplicated_by(&self, other: &RoleInstance, keywords: &playbook::Keywords) -> bool {
+    pub(crate) fn is_duplicated_by(
+        &self,
+        other: &RoleInstance,
+        keywords: &playbook::Keywords,
+    ) -> bool {
         let raw = |nodes: &[Node]| nodes.iter().map(Node::raw_value).collect::<Vec<Value>>();
         let Some(own_keywords) = &self.keywords else { return false };
         self.instance.role.path == other.role.path
@@ -97,7 +101,7 @@ impl RoleRun {
     }
 
     /// Returns the play's first use of this role with the same parameters, which may be this one.
-    pub fn first_instance(&self) -> Arc<RoleInstance> {
+    pub(crate) fn first_instance(&self) -> Arc<RoleInstance> {
         self.instance.first.clone().unwrap_or_else(|| self.instance.clone())
     }
 }
@@ -153,7 +157,7 @@ pub struct PlayHostLists {
 impl PlayInstance {
     /// Returns the host lists behind `ansible_play_hosts_all`, `ansible_play_hosts` and
     /// `ansible_play_batch`, cached until a host leaves the play.
-    pub fn host_lists(&self) -> PlayHostLists {
+    pub(crate) fn host_lists(&self) -> PlayHostLists {
         let departed = read(&self.gone);
         let mut cache = lock(&self.shown);
         match &*cache {

@@ -6,7 +6,7 @@ use inventory::{Inventory, PlaybookVars, UnreadableVars};
 use language::diagnostic::Result;
 use language::locks::{lock, write};
 use language::plugins::{add_base_dir, search_path_generation};
-use language::unstable::vars_plugins;
+use language::vars_plugins;
 use language::vault::Vault;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -55,7 +55,7 @@ impl std::ops::Deref for HostScope {
 
 impl HostScope {
     /// The scope without a play or a host.
-    pub fn of_run(fleet: &Arc<Fleet>) -> HostScope {
+    pub(crate) fn of_run(fleet: &Arc<Fleet>) -> HostScope {
         HostScope(Arc::new(VariableSources {
             fleet: fleet.clone(),
             host: None,
@@ -83,20 +83,20 @@ impl HostScope {
 
     /// Adds a play.
     #[must_use]
-    pub fn in_play(self, play: Arc<PlayInstance>) -> HostScope {
+    pub(crate) fn in_play(self, play: Arc<PlayInstance>) -> HostScope {
         self.with(|levels| levels.play = Some(play))
     }
 
     /// Adds a task's inherited context.
     #[must_use]
-    pub fn in_context(self, context: Arc<Context>) -> HostScope {
+    pub(crate) fn in_context(self, context: Arc<Context>) -> HostScope {
         self.with(|levels| levels.context = Some(context))
     }
 
     /// Returns this scope for another host, without the task's context (its role, `vars` and
     /// keywords).
     #[must_use]
-    pub fn for_other_host(&self, host: &str) -> HostScope {
+    pub(crate) fn for_other_host(&self, host: &str) -> HostScope {
         let host = Some(self.fleet.host_variables(host));
         self.clone().with(|levels| (levels.host, levels.context) = (host, None))
     }
@@ -116,13 +116,13 @@ impl HostScope {
 
     /// Adds local variables.
     #[must_use]
-    pub fn with_locals(&self, locals: Map) -> HostScope {
+    pub(crate) fn with_locals(&self, locals: Map) -> HostScope {
         self.clone().with(|levels| Arc::make_mut(&mut levels.locals).extend(locals))
     }
 
     /// Exposes the running task's results, or hides them if `results` is `None`.
     #[must_use]
-    pub fn with_results(&self, results: Option<Arc<TaskResults>>) -> HostScope {
+    pub(crate) fn with_results(&self, results: Option<Arc<TaskResults>>) -> HostScope {
         if self.0.results.is_none() && results.is_none() {
             self.clone()
         } else {
@@ -139,7 +139,7 @@ impl HostScope {
     /// Returns the scope for values that control where and as which user tasks run. It has
     /// `as_told` set, so facts do not override the user's variables.
     #[must_use]
-    pub fn for_connection(&self) -> HostScope {
+    pub(crate) fn for_connection(&self) -> HostScope {
         if self.0.as_told {
             self.clone()
         } else {
@@ -149,7 +149,7 @@ impl HostScope {
 
     /// Sets whether `no_log` applies.
     #[must_use]
-    pub fn with_no_log(&self, no_log: bool) -> HostScope {
+    pub(crate) fn with_no_log(&self, no_log: bool) -> HostScope {
         if self.0.hidden == no_log {
             self.clone()
         } else {
@@ -159,20 +159,20 @@ impl HostScope {
 
     /// Sets the pending effects of earlier steps.
     #[must_use]
-    pub fn with_pending(self, pending: Option<Arc<PendingView>>) -> HostScope {
+    pub(crate) fn with_pending(self, pending: Option<Arc<PendingView>>) -> HostScope {
         self.with(|levels| levels.pending = pending)
     }
 
     /// Adds one more unfinished step.
     #[must_use]
-    pub fn with_pending_step(self, effects: Arc<ExpectedEffects>) -> HostScope {
+    pub(crate) fn with_pending_step(self, effects: Arc<ExpectedEffects>) -> HostScope {
         let pending =
             Some(Arc::new(PendingView::with_one_more_step(self.pending.as_deref(), effects)));
         self.with_pending(pending)
     }
 
     /// Returns the scope in the form that templates accept.
-    pub fn template_scope(&self) -> Arc<dyn Scope> {
+    pub(crate) fn template_scope(&self) -> Arc<dyn Scope> {
         self.0.clone()
     }
 }

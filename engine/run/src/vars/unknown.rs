@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Variables that may be set.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum UncertainNames {
+pub(crate) enum UncertainNames {
     /// A variable of this name, set by `register` or `set_fact`.
     Set(String),
     /// A variable of this name from a file or a role.

@@ -23,9 +23,6 @@ use crate::{Environment, Failure, Result, retry};
 use host::clients::http::{Request, Response};
 use std::time::Duration;
 
-#[doc(hidden)]
-pub use crate::compat::clouds_aws::*;
-
 /// An authenticated client for one service in one region.
 #[derive(Clone)]
 pub struct Client<'a> {

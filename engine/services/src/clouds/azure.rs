@@ -20,9 +20,6 @@ use std::collections::HashMap;
 use std::process::Command;
 use std::time::Duration;
 
-#[doc(hidden)]
-pub use crate::compat::clouds_azure::*;
-
 /// The authentication options, each with its equivalent environment variables.
 pub const AUTH_OPTIONS: [(&str, &[&str]); 13] = [
     ("subscription_id", &["AZURE_SUBSCRIPTION_ID"]),

@@ -14,9 +14,6 @@ use host::clients::http::{self, Request};
 use serde_json::{Value as Json, json};
 use std::time::Duration;
 
-#[doc(hidden)]
-pub use crate::compat::clouds_google::*;
-
 /// The token endpoint, unless the credentials file sets `token_uri`.
 const DEFAULT_TOKEN_URL: &str = "https://oauth2.googleapis.com/token";
 

@@ -14,9 +14,6 @@ use formats::xml::tree::NodeId;
 use protocol::value::Value;
 use std::collections::{HashMap, HashSet};
 
-#[doc(hidden)]
-pub use crate::compat::clouds_vsphere::*;
-
 /// The maximum number of objects per page.
 const PAGE_SIZE: usize = 1000;
 /// The maximum number of objects per tag query.

@@ -7,7 +7,7 @@ use crate::cli::setup::config::Config;
 use crate::cli::setup::unsupported::unsupported_setting_error;
 use inventory::{Inventory, Var};
 use language::diagnostic::Diagnostic;
-use language::unstable::vars_plugins::{CONTINUE_HINT, missing_plugin};
+use language::vars_plugins::{CONTINUE_HINT, missing_plugin};
 use playbook::library;
 use report::ansible::JobEvents;
 use report::listeners::{
@@ -512,7 +512,7 @@ fn configured_notifications(config: &Config) -> Option<Notifier> {
         webhook,
         slack,
         mail,
-        started: plan::saved::now(),
+        started: plan::document::now(),
         failures: std::sync::Mutex::default(),
     })
 }

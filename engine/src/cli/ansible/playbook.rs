@@ -8,7 +8,7 @@ use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOp
 use crate::cli::setup::runtime::runtime;
 use crate::cli::setup::session::Session;
 use clap::Parser;
-use language::diagnostic::Diagnostic;
+use language::diagnostic::{Cause, Diagnostic};
 use plan::event::Observers;
 use report::ansible::{AnsibleOutput, Console, ResultLayout, Style, error_block};
 use report::minimal::MinimalOutput;
@@ -89,7 +89,8 @@ impl Options {
             },
             Err(errors) => {
                 errors.iter().for_each(|error| eprint(&Paint::stderr().red(&error_block(error))));
-                let is_missing_file = errors.iter().any(Diagnostic::is_missing_file);
+                let is_missing_file =
+                    errors.iter().any(|error| error.cause == Some(Cause::MissingFile));
                 if is_missing_file { EXIT_ERROR } else { EXIT_PARSE_ERROR }
             }
         }

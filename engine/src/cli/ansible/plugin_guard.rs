@@ -3,7 +3,7 @@
 use crate::cli::setup::config::Config;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
-use language::unstable::vars_plugins::CONTINUE_HINT;
+use language::vars_plugins::CONTINUE_HINT;
 use report::listeners::StopRun;
 use run::apply::Run;
 use std::sync::{Arc, Mutex, Weak};

@@ -118,9 +118,9 @@ fn run_parsed<T>(
 }
 
 /// Formats an error as plain text, with its location, notes and hints but no source excerpt. Uses
-/// Ansible's wording (`said`) if the error has it.
+/// Ansible's wording if the error has it.
 pub(super) fn format_error(error: &Diagnostic) -> String {
-    let mut text = error.said.clone().unwrap_or_else(|| error.summary.clone());
+    let mut text = error.ansible_message.clone().unwrap_or_else(|| error.summary.clone());
     if let Some(location) = &error.place {
         text.push_str(&format!("\nOrigin: {location}"));
     }

@@ -4,7 +4,7 @@ use crate::cli::setup::config::Config;
 use clap::{Parser, Subcommand, ValueEnum};
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use protocol::arguments::FromValue;
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use protocol::value::Value;
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeSet;

@@ -2,10 +2,9 @@
 
 use crate::cli::exit::CommandResult;
 use crate::cli::setup::session::Session;
-use host::unstable::{Attempt, AttemptKey};
+use host::{Attempt, AttemptKey};
 use language::diagnostic::{EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING};
-use plan::annotations::Annotations;
-use plan::saved::SavedPlan;
+use plan::document::PlanDocument;
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -19,8 +18,7 @@ pub(in crate::cli) fn key_of_session(session: &Session) -> Option<AttemptKey> {
 
 /// Returns `None` for the plan of an undo, or if the file cannot be read.
 pub(super) fn key_of_plan(path: &Path) -> Option<AttemptKey> {
-    Annotations::read(path).ok().filter(|annotations| annotations.undo.is_none())?;
-    let command = SavedPlan::read(path).ok()?.command;
+    let command = PlanDocument::load(path).ok().filter(|document| document.undo.is_none())?.command;
     Some(AttemptKey::new(command.project.as_deref()?, &command.inventory, command.limit.as_deref()))
 }
 

@@ -4,12 +4,11 @@ use super::signals::handle_signals;
 use super::summary::{print_summary, report_allowance_uses, report_deviations, write_html_report};
 use super::{Apply, Approval, ApprovedPlan};
 use crate::cli::ansible::callbacks::host_patterns;
-use crate::cli::confirm;
 use crate::cli::exit::CommandResult;
 use crate::cli::plan::run_exit_code;
-use crate::cli::rules;
 use crate::cli::setup::runtime::runtime;
 use crate::cli::setup::session::Session;
+use crate::cli::{confirm, rules};
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING};
 use plan::Recorder;
 use plan::compare::Guard;
@@ -50,7 +49,7 @@ impl Apply {
             }
             let confirm =
                 is_interactive.then(|| confirm::unplanned_change_prompt(progress.clone()));
-            Arc::new(Guard::enforcing(plan, unreported, confirm).with_calls(calls, is_strict))
+            Arc::new(Guard::new(plan, unreported, calls, is_strict, confirm))
         });
         let profiler = self.profile.profiler(session.opened_at);
         let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), progress.clone()];
@@ -62,7 +61,7 @@ impl Apply {
         let listeners = listeners.map(Arc::new);
         observers.extend(listeners.clone().map(|listeners| listeners as Arc<dyn Observer>));
         if guard.is_some() {
-            language::unstable::pinned::pin();
+            language::files::pinned::pin();
         }
         let run = session.new_guarded_run(true, Arc::new(Observers(observers)), &callback_guard)?;
         if let Some(listeners) = &listeners {

@@ -10,7 +10,7 @@ use language::diagnostic::{
     Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE, Kind,
 };
 use language::files::trust::distrust_reason;
-use plan::saved::{Extras, SavedPlan, is_saved_plan};
+use plan::document::is_saved_plan;
 use report::plan::overview::Overview;
 use report::plan::text;
 use run::apply::PruneSettings;
@@ -69,16 +69,14 @@ impl Apply {
             )]);
         }
         let document = saved::read_unedited(path)?;
-        let annotations = document.annotations.clone();
-        if annotations.is_rejected() {
-            print(&text::render_verdicts(&annotations.verdicts, Paint::stdout()));
+        if document.is_rejected() {
+            print(&text::render_verdicts(&document.verdicts, Paint::stdout()));
             return Ok(self.report_rejection());
         }
         let ValidatedPlan {
-            saved,
-            extras,
+            mut saved,
+            mut revealed,
             plan,
-            hidden_values,
             mut session,
             stale_hosts,
             unreachable_count,
@@ -102,16 +100,11 @@ impl Apply {
             ..prune
         }))?;
         // A plan file must not choose programs to run, so only this command's policies apply.
-        let mut rechecked_annotations = annotations.clone();
-        rechecked_annotations.verdicts.clear();
-        hidden_values.reveal_calls(&mut rechecked_annotations.calls);
-        let (revealed, revealed_extras) = hidden_values.reveal(&saved, &extras);
-        self.rules.check(&session, &revealed, &revealed_extras, &mut rechecked_annotations)?;
-        let unreported = revealed_extras.unreported.as_deref();
-        let unreported = unreported.map(|unreported| saved.relocate_unreported(unreported));
-        drop((revealed, revealed_extras));
-        print(&text::render_verdicts(&rechecked_annotations.verdicts, Paint::stdout()));
-        if rechecked_annotations.is_rejected() {
+        revealed.verdicts.clear();
+        self.rules.check(&session, &mut revealed)?;
+        let unreported = revealed.relocate_unreported();
+        print(&text::render_verdicts(&revealed.verdicts, Paint::stdout()));
+        if revealed.is_rejected() {
             return Ok(self.report_rejection());
         }
         let hosts = saved.plan.hosts().len();
@@ -128,7 +121,7 @@ impl Apply {
         if self.needs_confirmation() {
             let summary = undo.as_ref().map(|(_, summary)| summary);
             print(&summary.map(undo::format_heading).unwrap_or_default());
-            let overview = Overview::before_apply(&plan, &extras, &annotations);
+            let overview = Overview::before_apply(&plan, &saved);
             print(&text::render_unfolded(&overview, session.verbosity > 0));
             print(&summary.map(undo::format_summary).unwrap_or_default());
             if !saved::confirm_with_unchanged_inputs("Apply these changes?", &plan)? {
@@ -138,18 +131,17 @@ impl Apply {
         }
         // Mark the plan as applied before making any change, so that it cannot be reused whatever
         // the outcome.
-        let applied_by = Some(remote::user_at_machine());
-        let applied_plan =
-            SavedPlan { applied: Some(plan::saved::now()), applied_by, digest: None, ..saved };
-        saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
+        (saved.applied, saved.applied_by) =
+            (Some(plan::document::now()), Some(remote::user_at_machine()));
+        saved::update_plan_file(path, &saved)?;
         let outcome = self.apply_and_report(
             &session,
             Some(ApprovedPlan {
                 plan,
                 unreported,
                 approval: Approval::Saved,
-                calls: rechecked_annotations.calls,
-                fail_on: rechecked_annotations.fail_on,
+                calls: revealed.calls.unwrap_or_default(),
+                fail_on: revealed.fail_on,
             }),
             &stale_hosts,
         );
@@ -159,9 +151,8 @@ impl Apply {
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
         if fully_applied {
-            // `is_fully_applied` records that the plan was applied in full.
-            let extras = Extras { is_fully_applied: true, ..extras };
-            saved::update_plan_file(path, &applied_plan, &extras, &annotations)?;
+            saved.is_fully_applied = true;
+            saved::update_plan_file(path, &saved)?;
         }
         match undo {
             Some((scope, _)) => undo::report_partial_undo(&scope, outcome),

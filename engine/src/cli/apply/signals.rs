@@ -44,7 +44,7 @@ pub(super) async fn handle_signals(
     eprint(signal_message);
     print_summary(&run, &progress);
     // Package managers and similar programs still finish.
-    remote::unstable::abort(&run.remotes).await;
+    run.remotes.abort().await;
     std::process::exit(EXIT_INTERRUPTED.into());
 }
 
@@ -62,7 +62,7 @@ pub(in crate::cli) async fn run_until_signal(
         };
         stopped_run.stop();
         let _exiting = EXITING.lock().await;
-        remote::unstable::abort(&stopped_run.remotes).await;
+        stopped_run.remotes.abort().await;
         // SAFETY: both calls take plain numbers. A shell stops its script only if the signal itself has
         // ended the program.
         unsafe {

@@ -11,8 +11,7 @@ use report::live::ProgressDisplay;
 use report::plan::html;
 use report::plan::html::TaskTimings;
 use report::resume_hint;
-use run::apply::Run;
-use run::unstable::{has_abandoned_wave, options_of};
+use run::apply::{Run, has_abandoned_wave};
 use std::path::Path;
 use terminal::output::{eprint, print};
 use terminal::paint::Paint;
@@ -54,11 +53,8 @@ pub(super) fn print_summary(run: &Run, progress: &ProgressDisplay) {
     let counts: Vec<_> =
         run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
     // With `--target`, the tasks that were not selected are not unfinished work.
-    let unfinished = if options_of(run).targets.is_empty() {
-        run.progress.unfinished_hosts()
-    } else {
-        Vec::new()
-    };
+    let unfinished =
+        if run.options.targets.is_empty() { run.progress.unfinished_hosts() } else { Vec::new() };
     let unfinished = resume_hint::render(&unfinished, Paint::stdout());
     let hint_text = match counts.iter().any(|(_, counts)| counts.failed > 0) {
         _ if unfinished.is_empty() => "",
@@ -91,7 +87,7 @@ pub(super) fn write_html_report(
         playbooks.join(", "),
         session.inventory_sources.join(", "),
         env!("CARGO_PKG_VERSION"),
-        plan::saved::now()
+        plan::document::now()
     );
     let (secrets, mut plan) = (HiddenValues::collect(), plan.clone());
     secrets.hide_in_plan(&mut plan);

@@ -3,7 +3,7 @@
 use super::comparison::Revisions;
 use super::request::EvaluationRequest;
 use super::tree::{contains_dependencies, normalize};
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};

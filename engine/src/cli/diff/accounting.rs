@@ -6,7 +6,7 @@ use super::scope::ComparedScope;
 use super::survey::{FileNote, Survey};
 use super::workspace::{BASE, HEAD, Workspace};
 use indexmap::IndexSet;
-use language::unstable::offline::{Cause, CauseKind, FileUse};
+use language::offline::{Cause, CauseKind, FileUse};
 use plan::review::{ChangedFile, FileStatus, HostChange};
 use run::declarations::Effect;
 use std::collections::{BTreeMap, BTreeSet, HashSet};

@@ -2,7 +2,7 @@
 
 use super::git::Repository;
 use language::diagnostic::Diagnostic;
-use plan::annotations::Base;
+use plan::document::Base;
 
 /// Where branches are usually merged, in order of preference.
 const DEFAULT_BRANCHES: [&str; 8] = [

@@ -10,7 +10,7 @@ use super::workspace::{BASE, HEAD, Workspace};
 use super::{accounting, base, decrypted, fallback, role_placeholders, scope};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
-use plan::annotations::Base;
+use plan::document::Base;
 use run::declarations::Snapshot;
 use std::io;
 use std::os::unix::fs::PermissionsExt;

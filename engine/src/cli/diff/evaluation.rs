@@ -10,7 +10,7 @@ use crate::cli::setup::session::Session;
 use inventory::{PLACEHOLDER_SOURCE, SubstituteHosts};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::locks::lock;
-use language::unstable::offline;
+use language::offline;
 use plan::event::{Event, Observer};
 use protocol::value::Value;
 use run::declarations::{Collector, Snapshot};
@@ -45,7 +45,7 @@ impl Observer for RunObserver {
     }
 
     /// Returns false, because the return values of tasks are not needed.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         false
     }
 }
@@ -68,7 +68,9 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
         write_summary(&mut out, &survey.survey()).map_err(pipe_error)?;
         return Ok(EXIT_DONE);
     }
-    offline::set_bundled_collection_paths(request.bundled_collections.clone());
+    language::collections::bundled::set_bundled_collection_paths(
+        request.bundled_collections.clone(),
+    );
     offline::set_checkout(request.checkout.0.clone(), request.checkout.1.clone());
 
     let mut stand_ins = SubstituteHosts::default();

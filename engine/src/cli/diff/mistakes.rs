@@ -1,6 +1,6 @@
 //! Separates the mistakes that a revision introduces from those that its base has too.
 
-use language::unstable::offline::Mistake;
+use language::offline::Mistake;
 use plan::review::Problem;
 use std::collections::HashMap;
 use std::path::Path;

@@ -5,7 +5,7 @@ use crate::cli::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, VaultOptions,
 };
 use indexmap::IndexMap;
-use language::unstable::offline::{self, Findings};
+use language::offline::Findings;
 use language::vault::VaultPassword;
 use protocol::protection::Protection;
 use run::declarations::ChangedVariables;
@@ -87,7 +87,7 @@ impl EvaluationRequest {
             readable: Vec::new(),
             is_trusted: false,
             group_names: Vec::new(),
-            bundled_collections: offline::bundled_collection_paths(),
+            bundled_collections: language::collections::bundled::bundled_collection_paths(),
             checkout: Default::default(),
             discovery: Discovery::Never,
             changed_variables: ChangedVariables::default(),
@@ -101,8 +101,11 @@ impl EvaluationRequest {
     }
 
     pub(super) fn into_options(self) -> (InventoryOptions, PlaybookOptions, ConnectionOptions) {
-        let secrets =
-            self.passwords.into_iter().map(|(id, password)| VaultPassword { id, password });
+        let secrets = self.passwords.into_iter().map(|(id, password)| VaultPassword {
+            id,
+            password,
+            source: None,
+        });
         let vault = VaultOptions { received: Some(secrets.collect()), ..VaultOptions::default() };
         let hosts = InventoryOptions {
             inventory: self.inventory,

@@ -5,7 +5,7 @@ use super::survey::{Scope, Survey};
 use super::workspace::{BASE, HEAD, Output, Workspace};
 use super::{membership, mistakes};
 use indexmap::IndexMap;
-use language::unstable::offline::{Cause, CauseKind, FileUse, UnevaluatedTask};
+use language::offline::{Cause, CauseKind, FileUse, UnevaluatedTask};
 use plan::review::{HostChange, HostChangeKind, Problem, SettingChange};
 use run::declarations::{Comparison, compare};
 use std::collections::{BTreeMap, BTreeSet, HashSet};

@@ -71,7 +71,7 @@ enum Format {
 
 impl Check {
     pub(in crate::cli) fn run(&self) -> CommandResult {
-        language::unstable::offline::enable();
+        language::offline::enable();
         require_named_sources(&self.hosts)?;
         let config = Config::read();
         config.check_engine_section()?;
@@ -148,7 +148,7 @@ fn print_report(report: &Report) {
         print("\n");
     }
     if !report.wanted.is_empty() {
-        let source = if language::unstable::offline::causes().is_empty() {
+        let source = if language::offline::causes().is_empty() {
             "the caller"
         } else {
             "the caller or a file that was not checked"

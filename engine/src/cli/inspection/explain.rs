@@ -7,8 +7,7 @@ use crate::cli::exit::CommandResult;
 use crate::cli::setup::config::Config;
 use crate::cli::setup::inventory::inventory_sources;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
-use crate::cli::setup::playbooks::has_default_playbook;
-use crate::cli::setup::playbooks::playbook_directory;
+use crate::cli::setup::playbooks::{has_default_playbook, playbook_directory};
 use crate::cli::setup::runtime::runtime;
 use crate::cli::setup::session::Session;
 use facts::HostFacts;
@@ -108,7 +107,7 @@ enum EvaluationScope {
 
 impl Explain {
     pub(in crate::cli) fn run(&self) -> CommandResult {
-        language::unstable::offline::enable();
+        language::offline::enable();
         let subject = self.subject()?;
         let mut session = self.open_session(&subject)?;
         let question = Question {

@@ -17,7 +17,7 @@ pub(in crate::cli) struct Graph {
     #[arg(long, value_enum)]
     format: Option<Format>,
     /// Write to this file instead of stdout
-    #[arg(short = 'o', long = "out", alias = "output", value_name = "FILE")]
+    #[arg(short = 'o', long = "out", value_name = "FILE")]
     output: Option<PathBuf>,
     #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,

@@ -7,13 +7,13 @@ use crate::cli::rules::{EXIT_REJECTED, InventoryRules, unconfirmed_change_violat
 use crate::cli::setup::options::PlaybookOptions;
 use crate::cli::setup::runtime::runtime;
 use crate::cli::setup::session::Session;
-use host::unstable::{Verdict, matches_label};
+use host::ledger::{Verdict, matches_label};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED};
 use protocol::change::ResourcePattern;
 use report::live::ProgressDisplay;
 use report::plan::text::format_hosts;
-use run::unstable::Adoptable;
+use run::apply::Adoptable;
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::escape::escape_single_line;

@@ -10,11 +10,12 @@ use plan::event::Observers;
 use plan::hidden_values::HiddenValues;
 use plan::{Plan, Recorder};
 use protocol::change::ResourcePattern;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use report::live::ProgressDisplay;
 use report::plan::text;
-use run::apply::{DriftCoverageGaps, UncheckedTask, UnknownDrift, UnknownDriftReason};
-use run::unstable::{WorkKind, WorkLeft};
+use run::apply::{
+    DriftCoverageGaps, UncheckedTask, UnknownDrift, UnknownDriftReason, WorkKind, WorkLeft,
+};
 use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;

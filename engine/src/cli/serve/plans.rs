@@ -5,7 +5,7 @@
 
 use super::Server;
 use language::diagnostic::{EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE};
-use plan::saved::SavedPlan;
+use plan::document::PlanDocument;
 use plan::staleness::is_unreachable;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
@@ -101,9 +101,9 @@ fn files_with_extension(directory: &Path, extension: &str) -> io::Result<Vec<Pat
 /// unreachable when the plan was made.
 fn can_be_resumed(path: &Path) -> bool {
     // `apply` reports a plan that cannot be read.
-    let Ok(saved) = SavedPlan::read(path) else { return false };
+    let Ok(saved) = PlanDocument::load(path) else { return false };
     saved.applied.is_some()
-        && !SavedPlan::is_fully_applied(path)
+        && !saved.is_fully_applied
         && !saved.plan.hosts().into_iter().any(|host| is_unreachable(&saved.plan, host))
 }
 

@@ -2,10 +2,10 @@
 
 use super::config_file;
 use inventory::{GroupNames, ReadOptions, Unmatched};
+use language::core_version::{self, CoreVersion};
 use language::diagnostic::{Diagnostic, Result};
-use language::unstable::core_version::{self, CoreVersion};
 use language::vault::Vault;
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use run::vars::{FactCache, Gathering};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};

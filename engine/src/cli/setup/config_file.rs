@@ -7,7 +7,7 @@ use language::files::inputs;
 use language::files::trust::is_world_writable;
 use language::locks::lock;
 use language::source::Source;
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;

@@ -29,7 +29,7 @@ pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> 
 pub(crate) fn require_named_sources(options: &InventoryOptions) -> Result<(), Vec<Diagnostic>> {
     let mut files =
         options.inventory.iter().filter(|source| !inventory::is_host_list(source)).map(Path::new);
-    match files.find(|file| !file.is_symlink() && language::unstable::offline::is_private(file)) {
+    match files.find(|file| !file.is_symlink() && language::offline::is_private(file)) {
         Some(file) => {
             Err(language::files::file_read_error(file, &std::io::ErrorKind::NotFound.into()).into())
         }

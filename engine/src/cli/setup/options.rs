@@ -5,10 +5,9 @@ use clap::Args;
 use language::diagnostic::Diagnostic;
 use language::vault::{PasswordSource, Vault, VaultPassword};
 use protocol::change::ResourcePattern;
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use report::profile::Profiler;
-use run::apply::PruneSettings;
-use run::unstable::PruneSelection;
+use run::apply::{PruneSelection, PruneSettings};
 use std::path::PathBuf;
 use std::sync::Arc;
 use terminal::output::eprint;
@@ -34,7 +33,7 @@ pub(crate) struct InventoryOptions {
     pub(crate) records_origins: bool,
     /// If set, connections to other hosts are refused.
     #[arg(skip)]
-    pub(crate) allowed: Option<run::unstable::AllowedHosts>,
+    pub(crate) allowed: Option<run::apply::AllowedHosts>,
 }
 
 /// Options that supply vault passwords.
@@ -115,7 +114,7 @@ impl VaultOptions {
     pub(crate) fn open(&self, config: &Config) -> Result<Arc<Vault>, Vec<Diagnostic>> {
         let (secrets, missing) = match &self.received {
             Some(secrets) => (secrets.clone(), Vec::new()),
-            None if language::unstable::offline::is_tolerant() => self.read_available(config)?,
+            None if language::offline::is_tolerant() => self.read_available(config)?,
             None => language::vault::read_passwords(
                 &self.password_sources(config),
                 &super::passwords::prompt_password,
@@ -247,13 +246,11 @@ pub(crate) struct TextOrJson {
     /// Output format
     #[arg(long, value_parser = ["text", "json"], default_value = "text")]
     format: String,
-    #[arg(long, hide = true, conflicts_with = "format")]
-    json: bool,
 }
 
 impl TextOrJson {
     pub(crate) fn is_json(&self) -> bool {
-        self.json || self.format == "json"
+        self.format == "json"
     }
 }
 
@@ -289,7 +286,7 @@ pub(crate) struct TargetOptions {
 impl TargetOptions {
     /// Returns the selection as values of `--target`, which is how a saved plan stores it.
     pub(crate) fn to_targets(&self) -> Vec<String> {
-        let of_role = |name| format!("all:{} {name}", run::unstable::ROLE_TARGET);
+        let of_role = |name| format!("all:{} {name}", run::apply::ROLE_TARGET);
         self.role.iter().map(of_role).chain(self.target.iter().cloned()).collect()
     }
 }
@@ -336,7 +333,7 @@ impl PruneOptions {
     }
 
     /// Returns the pruning options that a plan was saved with, except for the selection.
-    pub(crate) fn from_saved(command: &plan::saved::PlanOptions) -> PruneOptions {
+    pub(crate) fn from_saved(command: &plan::document::PlanOptions) -> PruneOptions {
         PruneOptions {
             prune: command.prune,
             prune_max: command.prune_max,
@@ -346,7 +343,7 @@ impl PruneOptions {
     }
 
     /// Copies the pruning options into the command line of a saved plan.
-    pub(crate) fn save_to(&self, command: &mut plan::saved::PlanOptions) {
+    pub(crate) fn save_to(&self, command: &mut plan::document::PlanOptions) {
         (command.prune, command.prune_max, command.prune_packages) =
             (self.prune, self.prune_max, self.prune_packages);
     }

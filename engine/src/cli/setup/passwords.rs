@@ -89,7 +89,7 @@ impl Passwords {
                 config
                     .text(variable, "defaults", key)
                     .map(|path| config.setting_path(variable, &path))
-                    .filter(|path| !language::unstable::offline::is_tolerant() || path.exists())
+                    .filter(|path| !language::offline::is_tolerant() || path.exists())
             })
         };
         let login = match file(

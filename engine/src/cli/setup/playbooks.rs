@@ -1,7 +1,7 @@
 //! Resolves the playbooks named on the command line, or finds the default playbook.
 
 use super::config::Config;
-use language::diagnostic::Diagnostic;
+use language::diagnostic::{Cause, Diagnostic};
 use playbook::playbook_file;
 use std::path::{Path, PathBuf};
 
@@ -32,6 +32,7 @@ pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
         let site_playbook =
             ["site.yaml", "site.yml"].map(|name| path.join(name)).into_iter().find(|p| p.is_file());
         let error = Diagnostic::input(format!("playbook `{display_path}` is a directory"))
+            .caused_by(Cause::MissingFile)
             .with_ansible_message(format!(
                 "the playbook: {display_path} does not appear to be a file"
             ));
@@ -43,6 +44,7 @@ pub(super) fn missing_playbook_error(path: &Path) -> Diagnostic {
         };
     }
     let error = Diagnostic::input(format!("playbook `{display_path}` does not exist"))
+        .caused_by(Cause::MissingFile)
         .with_ansible_message(format!("the playbook: {display_path} could not be found"));
     match language::files::similar_file_name(path) {
         Some(similar_name) => {

@@ -18,10 +18,11 @@ use plan::fingerprint::Fingerprinter;
 use playbook::DuplicateKeyPolicy;
 use remote::Remotes;
 use report::listeners::JobEventEmitter;
-use run::apply::{CommandLine, DestroyScope, PruneSettings, ReviewedPlan, TargetFilter, UndoScope};
+use run::apply::{
+    CommandLine, DestroyScope, PruneDecision, PruneSelection, PruneSettings, ReviewedPlan,
+    RunOptions, TargetFilter, UndoScope,
+};
 use run::declarations::SnapshotRecorder;
-use run::unstable::RunOptions;
-use run::unstable::{PruneDecision, PruneSelection};
 use run::vars::{Options, parse_extra_vars};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -145,11 +146,6 @@ impl Session {
         self.run_options.call_log.insert(call_log).clone()
     }
 
-    /// Makes plans record no calls and trust every skipped include, as earlier releases did.
-    pub(crate) fn discard_call_log(&mut self) {
-        self.run_options.call_log = None;
-    }
-
     /// Takes the calls of the last plan, or returns `None` if it cannot be applied.
     pub(crate) fn take_calls(&self) -> Option<Vec<HostCalls>> {
         self.run_options.call_log.as_ref().and_then(|log| log.take())
@@ -211,16 +207,6 @@ impl Session {
     /// Makes applies remove what a plan has approved.
     pub(crate) fn set_prune_decision(&mut self, decision: PruneDecision) {
         self.run_options.prune_decision = Some(Arc::new(decision));
-    }
-
-    /// Makes plans list the same entries as those of earlier releases.
-    pub(crate) fn list_as_released(&mut self) {
-        self.run_options.lists_as_released = true;
-    }
-
-    /// Makes runs prune only after the last play, as earlier releases did.
-    pub(crate) fn prune_after_plays(&mut self) {
-        self.run_options.prunes_after_plays = true;
     }
 
     /// Makes runs remove what the project has created, without a limit on the number of resources.

@@ -6,8 +6,7 @@ use super::passwords::{Passwords, read_answer};
 use super::session::DEFAULT_LOCK_TIMEOUT_SECONDS;
 use host::ledger::undo::UndoLimits;
 use language::diagnostic::Diagnostic;
-use run::apply::Prompts;
-use run::unstable::RunOptions;
+use run::apply::{Prompts, RunOptions};
 use std::io::IsTerminal;
 
 /// The default number of hosts to work on in parallel.
@@ -113,8 +112,6 @@ pub(super) fn resolve_run_options(
         prune: None,
         prune_selection: Default::default(),
         prune_decision: None,
-        prunes_after_plays: false,
-        lists_as_released: false,
         unhealthy_hosts: Default::default(),
         resumes: false,
         lock_timeout: std::time::Duration::from_secs(DEFAULT_LOCK_TIMEOUT_SECONDS),

@@ -12,7 +12,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_FAILED, Kind};
 use language::files::checkout::replace_directory_path;
 use language::files::project::{NAME_FILE, Project};
 use language::vault::VaultPassword;
-use run::unstable::AllowedHosts;
+use run::apply::AllowedHosts;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
@@ -199,8 +199,11 @@ fn open_session(test: &Test, request: ApplyRequest) -> Result<Session, Vec<Diagn
 
     let mut hosts = test.hosts.clone();
     (hosts.inventory, hosts.allowed) = (files.inventory, Some(allowed));
-    let passwords =
-        vault_passwords.into_iter().map(|(id, password)| VaultPassword { id, password });
+    let passwords = vault_passwords.into_iter().map(|(id, password)| VaultPassword {
+        id,
+        password,
+        source: None,
+    });
     hosts.vault.received = Some(passwords.collect());
     if let Some(file) = test.hosts.limit.as_deref().and_then(|limit| limit.strip_prefix('@')) {
         hosts.limit = Some(format!("@{}", current(file)));

@@ -14,7 +14,7 @@ use plan::Plan;
 use plan::event::Observers;
 use plan::hidden_values::HiddenValues;
 use report::plan::text;
-use run::unstable::TestHosts;
+use run::apply::TestHosts;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -72,7 +72,7 @@ fn save_plan(
     let mut session = Session::open(inventory, playbook, connection, true)?;
     let (key, fingerprinter) = saved::new_fingerprinter()?;
     session.set_fingerprinter(fingerprinter.clone());
-    let (plan, run) = run_plan(&session, &ProfileOptions::default(), |plan, mut extras| {
+    let (plan, run) = run_plan(&session, &ProfileOptions::default(), |mut document| {
         let command = saved::recorded_command(
             &session,
             inventory,
@@ -80,11 +80,11 @@ fn save_plan(
             connection,
             Some(&*fingerprinter),
         )?;
-        let mut saved = saved::build_saved_plan(plan, command, &key);
-        let mut annotations = rules::annotations_for(&session, &saved.plan);
-        HiddenValues::collect().hide_in_saved_plan(&mut saved, &mut extras, &mut annotations);
-        saved.write_annotated(path, &extras, &annotations)?;
-        Ok(saved.plan)
+        (document.command, document.key) = (command, key);
+        rules::annotate(&session, &mut document);
+        HiddenValues::collect().hide_in_saved_plan(&mut document);
+        document.save(path)?;
+        Ok(document.plan)
     })?;
     Ok((plan, run_exit_code(&run)))
 }

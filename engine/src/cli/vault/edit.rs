@@ -37,6 +37,7 @@ impl Edit {
             let secret = match &id {
                 Some(id) => select_secret(&vault, Some(id))?.clone(),
                 None => VaultPassword {
+                    source: None,
                     id: Vault::id_of(&text).unwrap_or_else(|| DEFAULT_ID.to_owned()),
                     password: matching_secret.password.clone(),
                 },

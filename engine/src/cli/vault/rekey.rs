@@ -55,6 +55,7 @@ impl Rekey {
                     .ok_or_else(|| vec![Diagnostic::input("no new password was provided")])
             }
             password_source => Ok(VaultPassword {
+                source: None,
                 id: password_source.map_or_else(|| DEFAULT_ID.to_owned(), |w| w.id),
                 password: new_password()?,
             }),

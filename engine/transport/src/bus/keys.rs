@@ -22,18 +22,11 @@ pub(super) struct KeyPair {
 
 /// A trusted machine: one `NAME KEY` line of the `workers` or `controllers` file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NamedKey {
+pub(crate) struct NamedKey {
     /// The machine's name on the bus.
     pub name: String,
     /// The machine's public key.
     pub key: Vec<u8>,
-}
-
-impl NamedKey {
-    /// Returns the public key in base64.
-    pub fn key_base64(&self) -> String {
-        BASE64.encode(&self.key)
-    }
 }
 
 /// The directory with this machine's key and the keys that it trusts.

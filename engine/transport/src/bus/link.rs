@@ -74,12 +74,12 @@ impl std::fmt::Debug for Route {
 
 impl WorkerLink {
     /// Opens a tunnel to a worker by a Noise handshake, which proves that the worker holds the
-    /// trusted key. Waits for up to `patience` for a worker that is not on the bus.
+    /// trusted key. Waits for up to `reply_timeout` for a worker that is not on the bus.
     pub(super) async fn open(
         uplink: &Uplink,
         own_key: &KeyPair,
         worker: &NamedKey,
-        patience: Duration,
+        reply_timeout: Duration,
     ) -> Result<Arc<WorkerLink>> {
         let (client, name) = (&uplink.client, &worker.name);
         let unreachable_error = |why: String| {
@@ -119,7 +119,7 @@ impl WorkerLink {
                 .and_then(|it| it.map_err(|e| e.kind()))
             {
                 Ok(answer) => break answer,
-                Err(RequestErrorKind::NoResponders) if began.elapsed() < patience => {
+                Err(RequestErrorKind::NoResponders) if began.elapsed() < reply_timeout => {
                     tokio::time::sleep(HANDSHAKE_RETRY_DELAY).await;
                 }
                 Err(RequestErrorKind::NoResponders) => {
@@ -409,7 +409,7 @@ impl Route {
             .await;
         if let Err(error) = started {
             lock(&link.channels).remove(&channel);
-            return Err(StartError::from_worker(error));
+            return Err(error.into());
         }
         let (stdin, input) = RemoteStdin::new();
         let [(stdout, stdout_writer), (stderr, stderr_writer)] =

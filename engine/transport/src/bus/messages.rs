@@ -1,8 +1,8 @@
 //! The messages for the handshake and the tunnel.
 
 use crate::Connection;
-use language::diagnostic::{Diagnostic, Kind};
-use protocol::messages::bytes;
+use language::diagnostic::{Cause, Diagnostic, Kind};
+use protocol::wire::bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -153,6 +153,8 @@ pub(super) struct WorkerError {
     summary: String,
     notes: Vec<String>,
     hints: Vec<String>,
+    #[serde(default)]
+    has_no_channel: bool,
 }
 
 const KINDS: [Kind; 4] = [Kind::Unreachable, Kind::Failed, Kind::System, Kind::Input];
@@ -165,6 +167,7 @@ impl WorkerError {
             summary: error.summary.clone(),
             notes: error.notes.clone(),
             hints: error.hints.clone(),
+            has_no_channel: error.cause == Some(Cause::NoSshChannel),
         }
     }
 
@@ -172,8 +175,8 @@ impl WorkerError {
     /// it.
     pub(super) fn into_diagnostic(self, worker: &str) -> Diagnostic {
         let kind = KINDS.get(usize::from(self.kind)).copied().unwrap_or(Kind::Unreachable);
-        let error =
-            self.notes.into_iter().fold(Diagnostic::new(kind, self.summary), Diagnostic::note);
+        let cause = self.has_no_channel.then_some(Cause::NoSshChannel);
+        let error = Diagnostic { cause, notes: self.notes, ..Diagnostic::new(kind, self.summary) };
         self.hints.into_iter().fold(error.note(format!("worker `{worker}`")), Diagnostic::hint)
     }
 }

@@ -28,17 +28,12 @@ mod worker;
 
 pub use client::{BusAddress, permissions};
 pub use credentials::split_login;
-pub use keys::validate_name;
-pub use keys::{BusDirectory, NamedKey};
-#[doc(hidden)]
+pub use keys::{BusDirectory, validate_name};
 pub use roles::trust_as_worker;
 pub use worker::{ServedHosts, WorkerOptions, serve};
 
 pub(crate) use link::Route;
-pub use runs::AbandonedRun;
-pub use runs::RunHeartbeat;
-pub use runs::RunInputs;
-pub use runs::RunRecord;
+pub use runs::{AbandonedRun, RunHeartbeat, RunInputs, RunRecord};
 
 use super::{Connection, ConnectionKind, Transport};
 use async_nats::Client;
@@ -48,9 +43,6 @@ use language::diagnostic::Result;
 use registry::WorkerRegistry;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
-
-#[doc(hidden)]
-pub use crate::compat::bus::*;
 
 /// A controller's access to hosts over a bus. It connects lazily, when the first host is needed.
 pub struct Bus {
@@ -116,7 +108,6 @@ impl Bus {
     ///
     /// # Errors
     /// The bus or the host cannot be reached, or either side does not trust the other.
-    #[doc(hidden)]
     pub fn ping<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let link = self.bus_connection().await?.registry.enrolled_host(name, name).await;

@@ -105,8 +105,8 @@ impl WorkerRegistry {
             }
             _ => {}
         }
-        let patience = retries_before.map_or(Duration::ZERO, |_| ABSENCE_TIMEOUT);
-        let link = WorkerLink::open(&self.uplink, &self.key, &peer.key, patience).await;
+        let reply_timeout = retries_before.map_or(Duration::ZERO, |_| ABSENCE_TIMEOUT);
+        let link = WorkerLink::open(&self.uplink, &self.key, &peer.key, reply_timeout).await;
         *contact = Some((link.clone(), Instant::now()));
         link
     }

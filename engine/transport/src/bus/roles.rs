@@ -59,7 +59,6 @@ pub(super) fn read(directory: &BusDirectory) -> Result<Vec<Peer>> {
 ///
 /// # Errors
 /// No such key is listed, a site is not one word, or the file cannot be written.
-#[doc(hidden)]
 pub fn trust_as_worker(directory: &BusDirectory, name: &str, sites: &[String]) -> Result<()> {
     let path = directory.file(FILE);
     let is_special = |c: char| c.is_whitespace() || c.is_control() || c == '#';

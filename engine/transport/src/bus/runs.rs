@@ -67,7 +67,6 @@ pub struct RunRecord {
 
 /// Digests of what a run depends on besides its commit and its arguments.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct RunInputs {
     /// The value of each environment variable.
     pub environment: BTreeMap<String, String>,
@@ -93,7 +92,7 @@ struct RecordPlaintext {
 struct EncryptedCopies(Vec<Ciphertext>);
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Ciphertext(#[serde(with = "protocol::messages::bytes")] Vec<u8>);
+struct Ciphertext(#[serde(with = "protocol::wire::bytes")] Vec<u8>);
 
 /// A run whose heartbeat is being sent, until it is stopped or dropped.
 pub struct RunHeartbeat {

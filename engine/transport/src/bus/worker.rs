@@ -33,8 +33,8 @@ const MAX_HOSTS: usize = 100_000;
 /// The hosts that a worker serves.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ServedHosts {
-    /// SSH hosts. The site has no effect: each controller decides which hosts it sends.
-    Site(Option<String>),
+    /// The SSH hosts that controllers send to it.
+    OverSsh,
     /// Only the machine that the worker runs on.
     ThisHost,
 }
@@ -47,7 +47,7 @@ pub struct WorkerOptions {
     /// The worker's name, under which controllers trust its key.
     pub name: String,
     /// The hosts that the worker serves.
-    pub reach: ServedHosts,
+    pub served_hosts: ServedHosts,
 }
 
 /// Worker state shared by all its tunnels.
@@ -97,7 +97,7 @@ fn start_worker(
         let askpass_program = std::env::current_exe().unwrap_or_default();
         let worker = Arc::new(Worker {
             name: options.name,
-            served_hosts: options.reach,
+            served_hosts: options.served_hosts,
             key,
             address: options.address,
             uplink: Uplink::new(client),
@@ -197,7 +197,7 @@ impl Worker {
     /// Connects to a host, if this worker serves it.
     async fn connect(&self, connection: &Connection) -> Result<Transport> {
         match (&self.served_hosts, &connection.kind) {
-            (ServedHosts::Site(_), ConnectionKind::Ssh(_) | ConnectionKind::SshClient(..)) => {
+            (ServedHosts::OverSsh, ConnectionKind::Ssh(_) | ConnectionKind::SshClient(..)) => {
                 // The semaphore stays open for as long as the worker runs.
                 let _permit = self.connect_permits.acquire().await;
                 Transport::open(connection, &self.askpass_program).await

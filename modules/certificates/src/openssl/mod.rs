@@ -12,9 +12,6 @@ pub mod pkcs12;
 pub mod publickey;
 pub mod signature;
 
-#[doc(hidden)]
-pub use crate::compat::openssl::*;
-
 use host::files::{DesiredPath, Entry, Mode};
 use host::overlay::creators::HostObject;
 use host::{Command, Host};

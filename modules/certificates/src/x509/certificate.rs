@@ -16,9 +16,6 @@ use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-#[doc(hidden)]
-pub use crate::compat::x509_certificate::*;
-
 arguments! {
     pub struct Args {
         /// Path of the certificate.

@@ -15,9 +15,6 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
 
-#[doc(hidden)]
-pub use crate::compat::x509_crl::*;
-
 arguments! {
     pub struct Args {
         /// Path of the CRL.

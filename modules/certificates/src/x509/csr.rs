@@ -12,9 +12,6 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
 
-#[doc(hidden)]
-pub use crate::compat::x509_csr::*;
-
 arguments! {
     pub struct Args {
         /// Path of the CSR.

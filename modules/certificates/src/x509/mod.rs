@@ -15,9 +15,6 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
 
-#[doc(hidden)]
-pub use crate::compat::x509::*;
-
 /// The fields of a parsed object, under the names of the module's return values.
 pub type ParsedFields = Vec<(&'static str, Value)>;
 

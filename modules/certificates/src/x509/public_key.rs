@@ -8,9 +8,6 @@ use host::Host;
 use protocol::outcome::{ModuleError, Outcome};
 use std::path::PathBuf;
 
-#[doc(hidden)]
-pub use crate::compat::x509_public_key::*;
-
 arguments! {
     pub struct Args {
         /// Path of the public key.

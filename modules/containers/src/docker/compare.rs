@@ -2,9 +2,6 @@
 
 use serde_json::Value as Json;
 
-#[doc(hidden)]
-pub use crate::compat::docker_compare::*;
-
 /// The data shape of an option, which determines how it is compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
@@ -32,7 +29,7 @@ pub enum Strictness {
 impl Shape {
     /// Returns the default strictness for options of this shape, used unless the task's
     /// `comparisons` names another.
-    pub fn default_strictness(self) -> Strictness {
+    pub(crate) fn default_strictness(self) -> Strictness {
         match self {
             Shape::Value | Shape::List => Strictness::Strict,
             Shape::Set | Shape::Dict => Strictness::AllowMorePresent,

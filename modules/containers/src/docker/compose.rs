@@ -10,19 +10,19 @@ use host::Host;
 use project::Project;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::path::PathBuf;
 
-choices! { #[non_exhaustive] pub enum State { Present = "present", Stopped = "stopped", Restarted = "restarted", Absent = "absent" } }
-choices! { #[non_exhaustive] pub enum Pull { Always = "always", Missing = "missing", Never = "never", Policy = "policy" } }
-choices! { #[non_exhaustive] pub enum Build { Always = "always", Never = "never", Policy = "policy" } }
-choices! { #[non_exhaustive] pub enum Recreate { Always = "always", Never = "never", Auto = "auto" } }
-choices! { #[non_exhaustive] pub enum Images { All = "all", Local = "local" } }
+choices! { pub enum State { Present = "present", Stopped = "stopped", Restarted = "restarted", Absent = "absent" } }
+choices! { pub enum Pull { Always = "always", Missing = "missing", Never = "never", Policy = "policy" } }
+choices! { pub enum Build { Always = "always", Never = "never", Policy = "policy" } }
+choices! { pub enum Recreate { Always = "always", Never = "never", Auto = "auto" } }
+choices! { pub enum Images { All = "all", Local = "local" } }
 
 arguments! {
-    #[non_exhaustive]
     pub struct Args {
         @no_leading_dash ["project_name", "profiles", "services", "cli_context"];
         /// The directory that contains the Compose files.
@@ -134,7 +134,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Runs Compose, and records the changes that it reports. Containers and images are not listed if
-/// nothing uses the task's return values (`host.unseen`).
+/// nothing uses the task's return values (`Host::is_result_unused`).
 fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, ModuleError> {
     let compose = Compose::new(args, project);
     let running = running_containers(args, &compose, host)?;
@@ -161,14 +161,14 @@ fn apply(args: &Args, project: &Project, host: &mut Host) -> Result<Outcome, Mod
         let failure = Failure::new(format!("docker compose failed: {}", last_line(&stderr)));
         return Err(Failure { returns: outcome.returns, ..failure }.with("rc", code).into());
     }
-    if !host.unseen {
+    if !host.is_result_unused() {
         outcome = compose.with_containers_and_images(outcome, host)?;
     }
     Ok(outcome)
 }
 
 /// Predicts the changes with Compose's dry run. Containers and images are not listed if nothing
-/// uses the task's return values (`host.unseen`).
+/// uses the task's return values (`Host::is_result_unused`).
 fn plan(args: &Args, mut project: Project, host: &mut Host) -> Result<Outcome, ModuleError> {
     let model = project.resolve_model(args, host)?;
     let name = model["name"].as_str().unwrap_or_default();
@@ -209,7 +209,7 @@ fn plan(args: &Args, mut project: Project, host: &mut Host) -> Result<Outcome, M
     }
     let outcome = Outcome::new().with("actions", events::actions(&events));
     if !has_changes {
-        return if host.unseen {
+        return if host.is_result_unused() {
             Ok(outcome)
         } else {
             compose.with_containers_and_images(outcome, host)
@@ -245,7 +245,7 @@ fn build_change(args: &Args) -> Option<Change> {
     let builds =
         args.build == Build::Always && matches!(args.state, State::Present | State::Stopped);
     (builds && !args.ignore_build_events)
-        .then(|| Change::new(Action::Run, "command", "docker compose build"))
+        .then(|| Change::new(Action::Run, Kind::Command, "docker compose build"))
 }
 
 /// Returns true if the apply may pull or build an image that differs from the one on the host.

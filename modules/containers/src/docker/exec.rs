@@ -7,7 +7,8 @@ use host::Host;
 use host::clients::docker::{DockerRequest, demultiplex_output, url_encode};
 use protocol::byte_text;
 use protocol::change::{Action, Change};
-use protocol::outcome::{Failure, ModuleError, NON_ZERO_EXIT, Outcome};
+use protocol::kind::Kind;
+use protocol::outcome::{Failure, FailureCause, ModuleError, NON_ZERO_EXIT, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::json;
 use std::time::Duration;
@@ -86,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .join(" ");
     host.record_unpredictable(Change::new(
         Action::Run,
-        "command",
+        Kind::Command,
         format!("{line} in the container {}", args.container),
     ));
     let call =
@@ -117,7 +118,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let start = json!({"Detach": args.detach, "Tty": args.tty});
     let call = DockerRequest {
         stdin,
-        patience: Some(Duration::ZERO),
+        read_timeout: Some(Duration::ZERO),
         ..DockerRequest::post(format!("/exec/{id}/start"), &start)
     };
     let response = host
@@ -142,6 +143,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if rc != 0 {
         return Err(Failure::new(NON_ZERO_EXIT)
+            .caused_by(FailureCause::NonZeroExit)
             .with("stdout", output_value(out))
             .with("stderr", output_value(err))
             .with("rc", rc)

@@ -18,6 +18,7 @@ use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use pull::{PullPolicy, ensure_pulled, find_image, parse_progress_stream, registry_auth_header};
@@ -225,7 +226,7 @@ fn load(
     })?;
     let call = DockerRequest {
         body: Some((content, "application/x-tar")),
-        patience: Some(Duration::from_secs(600)),
+        read_timeout: Some(Duration::from_secs(600)),
         ..DockerRequest::new("POST", "/images/load?quiet=1")
     };
     let error_context = format!("Error loading image {name}");
@@ -268,14 +269,14 @@ fn save_archive(
             return Ok(());
         }
     }
-    let change = Change::new(Action::Update, "file", display_path.as_str()).field(
+    let change = Change::new(Action::Update, Kind::File, display_path.as_str()).field(
         "image",
         Value::Null,
         Value::from(name),
     );
     host.perform_change(change, Value::Null, |host| {
         let call = DockerRequest {
-            patience: Some(Duration::from_secs(600)),
+            read_timeout: Some(Duration::from_secs(600)),
             ..DockerRequest::new("GET", format!("/images/{}/get", escape_image_name(name)))
         };
         let content = host
@@ -349,7 +350,7 @@ fn tag_as(
     let planned_state = image.map_or_else(|| after.clone(), json_to_value);
     let change = Change::new(
         if before.is_null() { Action::Create } else { Action::Update },
-        "image",
+        Kind::Image,
         new_name,
     )
     .field("id", json_to_value(&before), after);
@@ -379,7 +380,7 @@ fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError>
     let auth = registry_auth_header(base, host)?.unwrap_or_else(|| "e30=".into());
     let call = DockerRequest {
         headers: vec![("X-Registry-Auth", auth)],
-        patience: Some(Duration::from_secs(600)),
+        read_timeout: Some(Duration::from_secs(600)),
         ..DockerRequest::new(
             "POST",
             format!(
@@ -389,7 +390,7 @@ fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError>
             ),
         )
     };
-    let change = Change::new(Action::Run, "command", format!("push the image {name}"));
+    let change = Change::new(Action::Run, Kind::Command, format!("push the image {name}"));
     let Some(response) = host.docker_modify(engine, &call)? else {
         host.record_unpredictable(change);
         return Ok(());
@@ -441,7 +442,7 @@ pub fn remove(
     if !host.is_live() && !force && names("RepoTags").len() <= 1 {
         require_unused(name, &image, engine, host)?;
     }
-    let change = Change::new(Action::Delete, "image", name).field(
+    let change = Change::new(Action::Delete, Kind::Image, name).field(
         "id",
         json_to_value(&image["Id"]),
         Value::Null,

@@ -9,6 +9,7 @@ use host::files::{Content, DesiredPath, Entry, Mode};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -126,7 +127,7 @@ fn store_or_erase_login(
             None => ("erase", registry.to_string()),
         };
         let action = if login.is_some() { Action::Update } else { Action::Delete };
-        let change = Change::new(action, "login", registry).field(
+        let change = Change::new(action, Kind::Login, registry).field(
             "user",
             Value::Null,
             login.map(|(user, _)| user.clone()),

@@ -13,12 +13,9 @@ pub mod prune;
 pub mod swarm;
 pub mod volume;
 
-#[doc(hidden)]
-pub use crate::compat::docker::*;
-
 use host::Host;
 use host::clients::docker::Engine;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::naming::{Resources, TaskArguments};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
@@ -266,6 +263,7 @@ pub(crate) fn is_image_id(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use host::ModuleRun;
 
     #[test]
     fn sizes_and_durations() {
@@ -310,10 +308,10 @@ mod tests {
                 ("DOCKER_CONTEXT", context),
                 ("DOCKER_HOST", address),
             ];
-            harness.host.begin_module_run(
+            harness.host.begin_module_run(ModuleRun::new(
                 true,
                 environment.map(|(name, value)| (name.to_string(), value.to_string())).to_vec(),
-            );
+            ));
             Connection::default()
                 .engine(&harness.host)
                 .map(|engine| (engine.address, engine.validate_certs))

@@ -10,6 +10,7 @@ use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
@@ -123,7 +124,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if args.state == State::Absent {
         if !existing.is_null() {
-            let change = Change::new(Action::Delete, "network", args.name.as_str()).field(
+            let change = Change::new(Action::Delete, Kind::Network, args.name.as_str()).field(
                 "driver",
                 json_to_value(&existing["Driver"]),
                 Value::Null,
@@ -183,7 +184,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .collect();
     let mut change = Change::new(
         if existing.is_null() { Action::Create } else { Action::Update },
-        "network",
+        Kind::Network,
         args.name.as_str(),
     );
     if existing.is_null() {

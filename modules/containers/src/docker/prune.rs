@@ -12,6 +12,7 @@ use formats::size::{SizeStyle, format_size};
 use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -216,7 +217,7 @@ fn prune_build_cache(
         path += &format!("&{name}={}", parse_bytes("builder_cache_keep_storage", keep)?);
     }
     let call = DockerRequest {
-        patience: Some(engine.timeout.max(Duration::from_secs(600))),
+        read_timeout: Some(engine.timeout.max(Duration::from_secs(600))),
         ..DockerRequest::new("POST", path)
     };
     let is_partial =
@@ -226,7 +227,7 @@ fn prune_build_cache(
         if is_partial { "up to " } else { "" },
         format_size(unused.max(0).unsigned_abs(), SizeStyle::Docker)
     );
-    let change = Change::new(Action::Run, "command", "prune build cache").field(
+    let change = Change::new(Action::Run, Kind::Command, "prune build cache").field(
         "size",
         shown_size,
         Value::Null,

@@ -8,6 +8,7 @@ use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
@@ -63,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if args.state == State::Absent {
         if !existing.is_null() {
-            let change = Change::new(Action::Delete, "volume", name).field(
+            let change = Change::new(Action::Delete, Kind::Volume, name).field(
                 "driver",
                 json_to_value(&existing["Driver"]),
                 Value::Null,
@@ -87,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if existing.is_null() || must_recreate {
         let mut change = Change::new(
             if must_recreate { Action::Update } else { Action::Create },
-            "volume",
+            Kind::Volume,
             name,
         );
         if must_recreate {

@@ -3,8 +3,7 @@
 pub mod release;
 pub mod repository;
 
-use crate::kubernetes::config::standalone_kubeconfig;
-use crate::kubernetes::config::{ConnectionArgs, kubeconfig_paths};
+use crate::kubernetes::config::{ConnectionArgs, kubeconfig_paths, standalone_kubeconfig};
 use host::{Command, Host, Output};
 use protocol::change::Change;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -94,7 +93,7 @@ impl Helm {
                 (cluster.validate_certs == Some(false)).then(|| "true".to_string()),
             );
         if let Some(content @ Value::Map(_)) = cluster.kubeconfig.map(Value::reveal) {
-            let text = content.reveal_deep().to_json().to_string();
+            let text = content.reveal_deep().to_json_text();
             return host.with_private_file("kubeconfig", text.as_bytes(), |host, path| {
                 work(host, &helm.with_option("--kubeconfig", Some(path.display().to_string())))
             });

@@ -7,11 +7,12 @@ use contract::module;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::{Path, PathBuf};
 
-const KIND: &str = "helm release";
+const KIND: &str = Kind::HelmRelease.name();
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 
@@ -167,7 +168,7 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
         return Ok(with_command_output(Outcome::new().with("status", status), &command, None));
     }
     let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
-    let mut change = Change::new(action, KIND, name);
+    let mut change = Change::new(action, Kind::HelmRelease, name);
     for field in ["chart", "values", "status"] {
         let (old, new) = (
             before.get(field).cloned().unwrap_or_default(),
@@ -213,7 +214,7 @@ fn uninstall(
             .flat_map(|time| ["--timeout".into(), time.clone()]),
     );
     let command = helm.command(helm_args);
-    let mut change = Change::new(Action::Delete, KIND, name);
+    let mut change = Change::new(Action::Delete, Kind::HelmRelease, name);
     change = change.field("chart", before.get("chart").cloned().unwrap_or_default(), Value::Null);
     let output =
         apply_change(host, change, Value::Null, &command, "`helm` cannot remove the release")?;
@@ -370,7 +371,7 @@ fn chart_arguments(args: &Args) -> Vec<String> {
 /// Passes `release_values` to the command on stdin, as they may be secret.
 fn with_values(args: &Args, command: Command) -> Command {
     let stdin = (!args.release_values.is_empty())
-        .then(|| Value::from(args.release_values.clone()).reveal_deep().to_json().to_string());
+        .then(|| Value::from(args.release_values.clone()).reveal_deep().to_json_text());
     Command { stdin: stdin.map(String::into_bytes), ..command }
 }
 

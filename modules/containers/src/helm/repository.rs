@@ -6,11 +6,12 @@ use contract::module;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
 
-const KIND: &str = "helm repository";
+const KIND: &str = Kind::HelmRepository.name();
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 
@@ -74,7 +75,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (change, command, after) = match (args.repo_state, &args.repo_url) {
         (State::Absent, _) if matches!(before, Value::Null) => return Ok(Outcome::new()),
         (State::Absent, _) => {
-            let change = Change::new(Action::Delete, KIND, name).field("url", before, Value::Null);
+            let change = Change::new(Action::Delete, Kind::HelmRepository, name).field(
+                "url",
+                before,
+                Value::Null,
+            );
             (change, helm.command(["repo", "remove", name]), Value::Null)
         }
         (State::Present, None) => {
@@ -93,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let action =
                 if matches!(before, Value::Null) { Action::Create } else { Action::Update };
             (
-                Change::new(action, KIND, name).field("url", before, url.as_str()),
+                Change::new(action, Kind::HelmRepository, name).field("url", before, url.as_str()),
                 repo_add_command(args, &helm, url),
                 Value::str(url),
             )

@@ -414,6 +414,7 @@ pub(crate) fn parse_yaml_documents(text: &str) -> Result<Vec<Json>, String> {
 mod tests {
     use super::*;
     use contract::test_support::ModuleHarness;
+    use host::ModuleRun;
 
     const CONFIG: &str = "apiVersion: v1\nkind: Config\ncurrent-context: a\ncontexts:\n- {name: a, context: {cluster: c, user: u, namespace: n}}\n\
         - {name: b, context: {cluster: c, user: x}}\n- {name: m, context: {cluster: c, user: missing}}\nclusters:\n\
@@ -431,7 +432,7 @@ mod tests {
         let mut harness = ModuleHarness::new();
         harness.write("config", text);
         let path = Value::str(harness.path("config").display().to_string());
-        harness.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         ConnectionArgs { kubeconfig: Some(&path), context, ..ConnectionArgs::default() }
             .cluster(&mut harness.host)
             .map_err(said)
@@ -530,7 +531,7 @@ mod tests {
                 .iter()
                 .map(|(name, value)| ((*name).to_string(), value.replace("/scratch/", &home))),
         );
-        harness.host.begin_module_run(true, environment);
+        harness.host.begin_module_run(ModuleRun::new(true, environment));
         let cluster = match task.cluster(&mut harness.host) {
             Ok(cluster) => cluster,
             Err(error) => return said(error).replace(&home, "/scratch/"),

@@ -356,7 +356,7 @@ fn create_with_generated_name(
         metadata.remove("name");
     }
     let query =
-        format!("fieldManager={}", choose_field_manager(&host.declarer, &Json::Null, &body));
+        format!("fieldManager={}", choose_field_manager(host.task_id(), &Json::Null, &body));
     let write = WriteOptions { method: "POST", media_type: "application/json", query: &query };
     encode_string_data(&object.kind.kind, &object.qualified_name(), &mut body)?;
     if namespace_change(&object, api, host) == NamespaceChange::Unchanged && !object.kind.is_planned
@@ -564,11 +564,11 @@ fn wait_until_crd_served(definition: &Json, api: &Api, host: &mut Host) -> Resul
 }
 
 /// Builds the query string of a write: `fieldManager`, and `force` if conflicts are to be
-/// overridden. The default manager is derived from the task's identifier, `host.declarer`.
+/// overridden. The default manager is derived from the task's identifier, `Host::task_id`.
 fn write_query_string(args: &Args, live_object: &Json, body: &Json, host: &Host) -> String {
     let suboption = |name: &str| args.server_side_apply.as_ref().and_then(|given| given.get(name));
     let manager = suboption("field_manager").map_or_else(
-        || choose_field_manager(&host.declarer, live_object, body),
+        || choose_field_manager(host.task_id(), live_object, body),
         ToString::to_string,
     );
     let force =

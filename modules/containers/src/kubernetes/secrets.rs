@@ -4,9 +4,6 @@
 use super::config::parse_yaml_documents;
 use protocol::value::{Map, Value};
 
-#[doc(hidden)]
-pub use crate::compat::kubernetes_secrets::*;
-
 /// Returns a task's arguments with the data of Secrets and the credentials of an inline kubeconfig
 /// marked secret.
 #[must_use]

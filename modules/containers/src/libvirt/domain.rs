@@ -7,10 +7,11 @@ use formats::xml::tree::{Name, NodeId, ParseOptions, Tree};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 
-const KIND: &str = "virtual machine";
+const KIND: &str = Kind::VirtualMachine.name();
 
 choices! { pub enum State { Destroyed = "destroyed", Paused = "paused", Running = "running", Shutdown = "shutdown" } }
 choices! {
@@ -175,7 +176,11 @@ fn set_power_state(
         State::Shutdown => ("shutdown", "shutdown"),
         State::Destroyed => ("destroy", "shutdown"),
     };
-    let change = Change::new(Action::Update, KIND, name).field("state", current_state, new_state);
+    let change = Change::new(Action::Update, Kind::VirtualMachine, name).field(
+        "state",
+        current_state,
+        new_state,
+    );
     host.record_change(change);
     host.set_planned_state(KIND, &format!("{name} state"), Value::str(new_state));
     host.run_unrecorded(&[object_kind.command(verb, [name])])
@@ -380,7 +385,7 @@ fn undefine(
         Flag::Volumes => "--remove-all-storage",
     });
     let command = object_kind.command("undefine", std::iter::once(name).chain(options));
-    host.record_change(Change::new(Action::Delete, KIND, name).field(
+    host.record_change(Change::new(Action::Delete, Kind::VirtualMachine, name).field(
         "definition",
         "defined",
         Value::Null,
@@ -439,7 +444,7 @@ fn define(object_kind: &ObjectKind<'_>, host: &mut Host, args: &Args) -> Result<
         );
         tree.insert(tree.root(), 0, id);
     }
-    host.record_change(Change::new(Action::Update, KIND, name.as_str()).field(
+    host.record_change(Change::new(Action::Update, Kind::VirtualMachine, name.as_str()).field(
         "definition",
         Value::str(&before),
         Value::str(xml),

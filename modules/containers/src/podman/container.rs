@@ -8,18 +8,18 @@ use contract::module;
 use host::files::Mode;
 use host::processes::command::split_words;
 use host::{Command, Host};
-use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments};
 use protocol::change::{Action, Change};
-use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
-use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::{Map, Value};
+use protocol::withheld::withhold_old_value;
+use protocol::{arguments as args, choices};
 use serde_json::Value as Json;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-const KIND: &str = "podman container";
+const KIND: &str = Kind::PodmanContainer.name();
 
 choices! {
     pub enum State {
@@ -239,7 +239,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !commands.is_empty() || replacement.is_some() {
         let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
-        let mut change = Change::new(action, KIND, module_args.name.as_str());
+        let mut change = Change::new(action, Kind::PodmanContainer, module_args.name.as_str());
         for (name, old, new) in differences {
             change = change.field(&name, old, new);
         }
@@ -358,7 +358,8 @@ fn ensure_absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome
             .with("container", Map::default()));
     }
     let image = before.get("image").cloned().unwrap_or_default();
-    let change = Change::new(Action::Delete, KIND, name).field("image", image, Value::Null);
+    let change =
+        Change::new(Action::Delete, Kind::PodmanContainer, name).field("image", image, Value::Null);
     let current_name = before.get("name").map_or_else(|| name.to_string(), ToString::to_string);
     host.perform_change(change, Value::Null, |host| {
         host.run_unrecorded(&[remove_command(args, &current_name)])

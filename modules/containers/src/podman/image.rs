@@ -8,12 +8,13 @@ use host::processes::command::split_words;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 
-const KIND: &str = "podman image";
+const KIND: &str = Kind::PodmanImage.name();
 /// The label that holds the digest of an image's Containerfile. Ansible's module writes it too.
 const HASH_LABEL: &str = "containerfile.hash";
 
@@ -149,7 +150,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 .chain(args.force.then(|| "--force".into()))
                 .chain([existing_name.clone()]),
         );
-        let change = Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
+        let change = Change::new(Action::Delete, Kind::PodmanImage, name).field(
+            "state",
+            "present",
+            Value::Null,
+        );
         host.perform_change(change, Value::Null, |host| host.run_unrecorded(&[remove]))?;
         return Ok(Outcome::new()
             .with("actions", Value::list([Value::from(format!("Removed image {existing_name}"))]))
@@ -172,14 +177,18 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         let new_state = if builds { "built" } else { "pulled" };
         let change = match is_present {
-            false => Change::new(Action::Create, KIND, name.as_str()).field(
+            false => Change::new(Action::Create, Kind::PodmanImage, name.as_str()).field(
                 "state",
                 Value::Null,
                 new_state,
             ),
-            true if containerfile_changed => Change::new(Action::Update, KIND, name.as_str())
-                .field("built of", "another file", "this file"),
-            true => Change::new(Action::Run, KIND, name.as_str()).field(
+            true if containerfile_changed => Change::new(
+                Action::Update,
+                Kind::PodmanImage,
+                name.as_str(),
+            )
+            .field("built of", "another file", "this file"),
+            true => Change::new(Action::Run, Kind::PodmanImage, name.as_str()).field(
                 "state",
                 "present",
                 format!("{new_state} anew"),
@@ -197,7 +206,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if args.push {
         let (target, push_args) = (push_destination(args, &name), push_options(args)?);
-        host.record_change(Change::new(Action::Run, KIND, name.as_str()).field(
+        host.record_change(Change::new(Action::Run, Kind::PodmanImage, name.as_str()).field(
             "pushed",
             Value::Null,
             target.as_str(),

@@ -5,16 +5,16 @@ use super::{spec, unit};
 use crate::arguments;
 use contract::module;
 use host::{Command, Host};
-use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments};
 use protocol::change::{Action, Change};
-use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use protocol::{arguments as args, choices};
 use serde_json::Value as Json;
 use std::sync::LazyLock;
 
-const KIND: &str = "podman pod";
+const KIND: &str = Kind::PodmanPod.name();
 
 choices! {
     pub enum State {
@@ -230,7 +230,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut actions = Vec::new();
     if module_args.state == State::Absent {
         if exists {
-            let change = Change::new(Action::Delete, KIND, name).field(
+            let change = Change::new(Action::Delete, Kind::PodmanPod, name).field(
                 "state",
                 before.get("state").cloned().unwrap_or_default(),
                 Value::Null,
@@ -281,8 +281,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if !commands.is_empty() {
         let after = transition.map_or(state.as_str(), |(_, after)| after);
-        let mut change =
-            Change::new(if exists { Action::Update } else { Action::Create }, KIND, name);
+        let mut change = Change::new(
+            if exists { Action::Update } else { Action::Create },
+            Kind::PodmanPod,
+            name,
+        );
         for (option, old, new) in differing {
             change = change.field(&option, old, new);
         }

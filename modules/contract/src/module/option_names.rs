@@ -39,7 +39,7 @@ pub(crate) fn reject_option_injection(
                     "`{given_name}` of `{module}` cannot begin with a dash: `{word}` would be parsed as a command-line option"
                 ),
                 hint: is_path.then(|| format!("write `./{word}`")),
-                familiar: None,
+                ansible_message: None,
             });
         }
     }

@@ -9,12 +9,12 @@ use contract::module;
 use host::Host;
 use host::clients::docker::url_encode;
 use host::clients::http::{Request, Response};
-use protocol::byte_text;
 use protocol::change::{Action, Change};
-use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::Value;
+use protocol::withheld::withhold_old_value;
+use protocol::{byte_text, choices};
 use serde_json::Value as Json;
 use std::path::PathBuf;
 
@@ -82,7 +82,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     match args.state {
         State::Absent => {
             if !existing.is_empty() {
-                let change = Change::new(Action::Delete, "consul key", args.key.as_str());
+                let change = Change::new(Action::Delete, Kind::ConsulKey, args.key.as_str());
                 let before = if args.recurse {
                     Value::Int(existing.len() as i64)
                 } else {
@@ -123,7 +123,7 @@ fn converge_key(
         return Ok(outcome.with("data", data));
     };
     let action = if current.is_some() { Action::Update } else { Action::Create };
-    let mut change = Change::new(action, "consul key", args.key.as_str());
+    let mut change = Change::new(action, Kind::ConsulKey, args.key.as_str());
     if current.map(decoded_value).as_ref() != Some(wanted) {
         change = change.field("value", current.map(decoded_value), wanted.as_str());
         withhold_old_value(&mut change, "value");

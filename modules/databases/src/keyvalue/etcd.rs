@@ -8,11 +8,11 @@ use base64::engine::general_purpose::STANDARD;
 use contract::module;
 use host::Host;
 use host::clients::http::{Request, Response};
-use protocol::byte_text;
 use protocol::change::{Action, Change};
-use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::unstable::withheld::withhold_old_value;
+use protocol::withheld::withhold_old_value;
+use protocol::{byte_text, choices};
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -77,8 +77,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (_, None) => Action::Delete,
         _ => Action::Update,
     };
-    let mut change =
-        Change::new(action, "etcd key", args.key.as_str()).field("value", existing, wanted.clone());
+    let mut change = Change::new(action, Kind::EtcdKey, args.key.as_str()).field(
+        "value",
+        existing,
+        wanted.clone(),
+    );
     withhold_old_value(&mut change, "value");
     host.perform_change(change, wanted.clone().into(), |host| {
         let key = STANDARD.encode(&args.key);

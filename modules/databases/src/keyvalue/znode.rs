@@ -5,12 +5,12 @@ use contract::module;
 use host::Host;
 use host::clients::zookeeper::{Node, Session};
 use host::processes::wait::PollSettings;
-use protocol::byte_text;
 use protocol::change::{Action, Change};
-use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::Value;
+use protocol::withheld::withhold_old_value;
+use protocol::{byte_text, choices};
 use std::time::Duration;
 
 choices! { pub enum Operation { Get = "get", Wait = "wait", List = "list" } }
@@ -148,7 +148,7 @@ fn converge_value(
         _ => Action::Update,
     };
     let exists = current.is_some();
-    let mut change = Change::new(action, "znode", path).field("value", current, wanted.clone());
+    let mut change = Change::new(action, Kind::Znode, path).field("value", current, wanted.clone());
     withhold_old_value(&mut change, "value");
     host.perform_change(change, wanted.clone().into(), |_| work(wanted.as_deref(), exists))
 }

@@ -5,9 +5,6 @@ use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-#[doc(hidden)]
-pub use crate::compat::mysql_account::*;
-
 /// Maps each object, e.g. `app.*`, to its privileges: `SELECT`, `INSERT`, `GRANT`, …
 pub type Grants = BTreeMap<String, BTreeSet<String>>;
 
@@ -202,7 +199,7 @@ fn parse_grant_line(line: &str, case_sensitive: bool, grants: &mut Grants) {
 }
 
 /// Removes the backticks from a grant's object, giving e.g. `app.*` or `PROCEDURE app.run`.
-pub fn unquoted_object(text: &str) -> String {
+pub(crate) fn unquoted_object(text: &str) -> String {
     let text = text.replace('`', "");
     match text.trim().split_once(' ').map(|(kind, name)| (kind.to_uppercase(), name.trim())) {
         Some((kind, name)) if kind == "TABLE" => name.to_string(),
@@ -253,7 +250,7 @@ pub(super) fn covers_all_privileges(
 
 /// Parses a comma-separated list of privileges into a normalised set: upper case, columns sorted,
 /// `ALL` and `GRANT` for their long forms, no `USAGE`.
-pub fn parse_privileges(text: &str, case_sensitive: bool) -> BTreeSet<String> {
+pub(crate) fn parse_privileges(text: &str, case_sensitive: bool) -> BTreeSet<String> {
     let mut parts = Vec::new();
     let (mut depth, mut from) = (0, 0);
     for (at, c) in text.char_indices() {
@@ -306,7 +303,10 @@ pub fn parse_privileges(text: &str, case_sensitive: bool) -> BTreeSet<String> {
 }
 
 /// Parses a task's `priv`, either `app.*:SELECT,INSERT/other.*:ALL` or a dictionary, into grants.
-pub fn parse_requested_grants(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError> {
+pub(crate) fn parse_requested_grants(
+    priv_: &Value,
+    case_sensitive: bool,
+) -> Result<Grants, ModuleError> {
     let mut out = Grants::new();
     let mut add = |grant_target: &str, privileges: &str| {
         let invalid_privileges = || {
@@ -356,7 +356,7 @@ fn add_grants_from_map(
 
 /// Quotes a grant's object, such as `app.*` or `PROCEDURE app.run`, for a GRANT or REVOKE
 /// statement.
-pub fn quoted_object(grant_target: &str) -> String {
+pub(crate) fn quoted_object(grant_target: &str) -> String {
     let (kind, rest) = match grant_target.split_once(' ') {
         Some((kind, rest))
             if matches!(kind.to_uppercase().as_str(), "PROCEDURE" | "FUNCTION" | "PACKAGE") =>

@@ -299,7 +299,7 @@ fn add_attributes(
         value => current.get(k.to_string()) != Some(&value.to_json()),
     });
     if differs {
-        let json = Value::from(wanted.clone()).to_json().to_string();
+        let json = Value::from(wanted.clone()).to_json_text();
         update.sql += &format!("ALTER USER {account_sql} ATTRIBUTE {};\n", quote_literal(&json));
         update.fields.push(("attributes", Value::from_json(&current), wanted.clone().into()));
     }

@@ -8,6 +8,7 @@ use host::overlay::creators::HostObject;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -134,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 };
                 let change = Change::new(
                     if wanted { Action::Create } else { Action::Delete },
-                    "database",
+                    Kind::Database,
                     name.as_str(),
                 );
                 let state =
@@ -238,7 +239,7 @@ fn import(
     if !all_databases {
         if !exists(name, host)? {
             let sql = create_database_sql(args, name);
-            let change = Change::new(Action::Create, "database", name).field(
+            let change = Change::new(Action::Create, Kind::Database, name).field(
                 "state",
                 Value::Null,
                 "present",
@@ -324,7 +325,7 @@ fn run_dump_or_import(
     executed: &mut Vec<String>,
 ) -> Result<(), ModuleError> {
     let description = format!("{operation} {} {}", args.name.join(" "), target.display());
-    host.record_unpredictable(Change::new(Action::Run, "command", description));
+    host.record_unpredictable(Change::new(Action::Run, Kind::Command, description));
     executed.push(client_argv.join(" "));
     let dump_path = resolve_target(args, target)?;
     let dump_path = if host.is_live() { host.follow_symlink(&dump_path)? } else { dump_path };

@@ -7,13 +7,13 @@ mod values;
 mod wire;
 
 use super::quote_literal;
-use crate::arguments;
-use crate::normalised_sql_words;
 use crate::user_sql::{self, Access, Queries, QueryError};
+use crate::{arguments, normalised_sql_words};
 use contract::module;
 use direct::ClientSession;
 use host::Host;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use session::Session;
@@ -72,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let has_backslash_escapes = login.as_ref().is_none_or(|login| login.has_backslash_escapes);
     let sql = queries.substitute(&|value| sql_literal(value, has_backslash_escapes))?;
-    let mut change = Change::new(Action::Run, "query", queries.raw.join("; "));
+    let mut change = Change::new(Action::Run, Kind::Query, queries.raw.join("; "));
     if sql != queries.raw {
         change =
             change.field(ARGUMENTS_FIELD, Value::Null, Value::from(sql.join("; ")).into_secret());
@@ -185,7 +185,7 @@ fn sql_literal(value: &Value, has_backslash_escapes: bool) -> String {
     match value.reveal() {
         Value::Null => "NULL".into(),
         Value::Bool(truth) => if *truth { "1" } else { "0" }.to_string(),
-        Value::Int(_) | Value::Float(_) => value.reveal().to_string(),
+        Value::Int(_) | Value::BigInt(_) | Value::Float(_) => value.reveal().to_string(),
         Value::List(items) => {
             let literals = items.iter().map(|item| sql_literal(item, has_backslash_escapes));
             format!("({})", literals.collect::<Vec<_>>().join(","))

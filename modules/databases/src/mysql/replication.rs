@@ -7,11 +7,12 @@ use host::Host;
 use host::overlay::creators::HostObject;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-const KIND: &str = "database replica";
+const KIND: &str = Kind::DatabaseReplica.name();
 
 choices! {
     pub enum Mode {
@@ -164,7 +165,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         |field: &str, before: Value, after: &str, new_state: Map, sql: String, host: &mut Host| {
             let change = Change::new(
                 if before == Value::Null { Action::Create } else { Action::Update },
-                KIND,
+                Kind::DatabaseReplica,
                 name,
             )
             .field(field, before, after);
@@ -323,7 +324,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 }
                 _ => (format!("RESET {replica}{connection} ALL{channel}"), "Replica reset"),
             };
-            host.record_change(Change::new(Action::Run, KIND, name).field(
+            host.record_change(Change::new(Action::Run, Kind::DatabaseReplica, name).field(
                 "reset",
                 Value::Null,
                 sql.as_str(),

@@ -8,6 +8,7 @@ use contract::module;
 use host::Host;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 
@@ -229,7 +230,7 @@ fn converge_account(
     if args.state == State::Absent {
         if let Some(existing) = &existing {
             require_remaining_administrator(args, account_host, existing, None, client, host)?;
-            let change = Change::new(Action::Delete, "database user", name.as_str()).field(
+            let change = Change::new(Action::Delete, Kind::DatabaseUser, name.as_str()).field(
                 "state",
                 "present",
                 Value::Null,
@@ -262,7 +263,7 @@ fn converge_account(
     }
     let mut change = Change::new(
         if existing.is_some() { Action::Update } else { Action::Create },
-        "database user",
+        Kind::DatabaseUser,
         name.as_str(),
     );
     for (field, before, after) in update.fields {

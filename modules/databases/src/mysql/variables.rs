@@ -6,6 +6,7 @@ use contract::module;
 use host::Host;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -37,7 +38,7 @@ module! {
 }
 
 /// The resource kind of a variable's value on the running server.
-const RUNNING_KIND: &str = "database variable";
+const RUNNING_KIND: &str = Kind::DatabaseVariable.name();
 /// The overlay's resource kind for a variable's value after a restart.
 const PERSISTED_KIND: &str = "persisted database variable";
 
@@ -98,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         "SET {scope} {quoted_name} = {}",
         if is_numeric { wanted.clone() } else { quote_literal(wanted) }
     );
-    let change = Change::new(Action::Update, RUNNING_KIND, name.as_str()).field(
+    let change = Change::new(Action::Update, Kind::DatabaseVariable, name.as_str()).field(
         "value",
         compared,
         wanted.as_str(),

@@ -7,6 +7,7 @@ use host::files::edit::temporary::{dump_to_directory_script, dump_to_file_script
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -148,7 +149,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     "DROP DATABASE {name}{}",
                     if force { " WITH (FORCE)" } else { "" }
                 ));
-                let change = Change::new(Action::Delete, "database", args.name.as_str()).field(
+                let change = Change::new(Action::Delete, Kind::Database, args.name.as_str()).field(
                     "state",
                     "present",
                     Value::Null,
@@ -178,11 +179,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                         "ALTER DATABASE {name} RENAME TO {}",
                         quote_identifier(&args.target)
                     ));
-                    let change = Change::new(Action::Update, "database", args.name.as_str()).field(
-                        "name",
-                        args.name.as_str(),
-                        args.target.as_str(),
-                    );
+                    let change = Change::new(Action::Update, Kind::Database, args.name.as_str())
+                        .field("name", args.name.as_str(), args.target.as_str());
                     host.perform_change(change, Value::Null, |host| {
                         client.execute_without_transaction(&sql, host)
                     })?;
@@ -230,7 +228,7 @@ fn converge_present(
     };
     let mut change = Change::new(
         if existing.is_some() { Action::Update } else { Action::Create },
-        "database",
+        Kind::Database,
         args.name.as_str(),
     );
     let mut new_state = existing.clone().unwrap_or_else(|| json!({}));
@@ -477,7 +475,7 @@ fn dump_or_restore(
     sql.push(command_line_with(&atomic_options).join(" "));
     host.record_unpredictable(Change::new(
         Action::Run,
-        "command",
+        Kind::Command,
         format!("{} {} {target}", args.state.word(), args.name),
     ));
     let location =

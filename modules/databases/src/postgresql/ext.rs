@@ -6,6 +6,7 @@ use contract::module;
 use host::Host;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -67,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         if existing.is_some() {
             sql.push(format!("DROP EXTENSION {name}{cascade}"));
-            let change = Change::new(Action::Delete, "database extension", key.as_str()).field(
+            let change = Change::new(Action::Delete, Kind::DatabaseExtension, key.as_str()).field(
                 "version",
                 previous.as_str(),
                 Value::Null,
@@ -94,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         existing.clone().unwrap_or_else(|| json!({"version": newest, "schema": args.schema}));
     let mut change = Change::new(
         if existing.is_some() { Action::Update } else { Action::Create },
-        "database extension",
+        Kind::DatabaseExtension,
         key.as_str(),
     );
     if existing.is_none() {

@@ -6,6 +6,7 @@ use contract::module;
 use host::Host;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::collections::BTreeSet;
@@ -132,7 +133,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         let change = Change::new(
             if *is_grant { Action::Create } else { Action::Delete },
-            "database membership",
+            Kind::DatabaseMembership,
             membership_name(group, member),
         );
         let roles = [("group", Value::str(group)), ("member", Value::str(member))];

@@ -524,8 +524,11 @@ impl PrivilegeTask<'_> {
             (Value::Null, Value::from(differences.to_vec()))
         };
         let action = if state == State::Absent { Action::Delete } else { Action::Create };
-        let change =
-            Change::new(action, "database privileges", name).field("privileges", before, after);
+        let change = Change::new(action, protocol::kind::Kind::DatabasePrivileges, name).field(
+            "privileges",
+            before,
+            after,
+        );
         host.perform_change(change, Value::Bool(true), |host| {
             self.client.execute(&statements, host)?;
             match find_differences(self, host)?.first() {

@@ -5,12 +5,12 @@ mod script;
 mod values;
 
 use super::{Client, quote_identifier, quote_literal};
-use crate::arguments;
-use crate::normalised_sql_words;
 use crate::user_sql::{self, Access, Queries, QueryError, READ_ONLY_SQLSTATE};
+use crate::{arguments, normalised_sql_words};
 use contract::module;
 use host::Host;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use script::{Script, StatementResult};
@@ -63,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let client = args.login().connect(&args.login_db, host)?;
     let started = Instant::now();
-    let change = Change::new(Action::Run, "query", queries.raw.join("; "));
+    let change = Change::new(Action::Run, Kind::Query, queries.raw.join("; "));
     let looks_read_only = sql.iter().all(|query| is_read_only(query));
     let results = user_sql::run(&change, looks_read_only, host, |access, host| {
         let begin = match access {
@@ -228,13 +228,15 @@ fn sql_literal(value: &Value) -> String {
         Value::Null => "NULL".into(),
         Value::Bool(truth) => truth.to_string(),
         // After a minus sign, a second one would start a comment.
-        number @ (Value::Int(_) | Value::Float(_)) if number.to_string().starts_with('-') => {
+        number @ (Value::Int(_) | Value::BigInt(_) | Value::Float(_))
+            if number.to_string().starts_with('-') =>
+        {
             format!(" {number}")
         }
-        Value::Int(_) | Value::Float(_) => value.reveal().to_string(),
+        Value::Int(_) | Value::BigInt(_) | Value::Float(_) => value.reveal().to_string(),
         // Use a literal, because `ARRAY[…]` would fix the element type.
         list @ Value::List(_) => quote_literal(&array_text(list)),
-        Value::Map(_) => quote_literal(&value.to_json().to_string()),
+        Value::Map(_) => quote_literal(&value.to_json_text()),
         other => quote_literal(&other.to_string()),
     }
 }

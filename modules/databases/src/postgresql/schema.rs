@@ -6,6 +6,7 @@ use contract::module;
 use host::Host;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::json;
@@ -63,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut sql = Vec::new();
     let mut change = Change::new(
         if existing.is_some() { Action::Update } else { Action::Create },
-        "database schema",
+        Kind::DatabaseSchema,
         key.as_str(),
     );
     let mut new_state = existing.clone().unwrap_or_else(|| json!({}));
@@ -73,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 "DROP SCHEMA {name}{}",
                 if args.cascade_drop { " CASCADE" } else { "" }
             ));
-            let change = Change::new(Action::Delete, "database schema", key.as_str()).field(
+            let change = Change::new(Action::Delete, Kind::DatabaseSchema, key.as_str()).field(
                 "state",
                 "present",
                 Value::Null,

@@ -11,6 +11,7 @@ use host::Host;
 use md5::{Digest, Md5};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
@@ -107,7 +108,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         if exists {
             let sql = format!("DROP USER {}", quote_identifier(&args.name));
-            let change = Change::new(Action::Delete, "database role", args.name.as_str()).field(
+            let change = Change::new(Action::Delete, Kind::DatabaseRole, args.name.as_str()).field(
                 "state",
                 "present",
                 Value::Null,
@@ -145,7 +146,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         )?;
         let mut change = Change::new(
             if existing.is_some() { Action::Update } else { Action::Create },
-            "database role",
+            Kind::DatabaseRole,
             args.name.as_str(),
         );
         for (field, before, after) in &update.fields {

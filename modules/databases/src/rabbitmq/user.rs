@@ -7,12 +7,13 @@ use host::Host;
 use host::files::edit::lines;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-const KIND: &str = "rabbitmq user";
+const KIND: &str = Kind::RabbitmqUser.name();
 
 choices! { pub enum UpdatePassword { OnCreate = "on_create", Always = "always" } }
 
@@ -104,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.declare_resource(KIND, &display_name, args.state == State::Absent);
     if args.state == State::Absent {
         if existing.is_some() {
-            let change = Change::new(Action::Delete, KIND, display_name).field(
+            let change = Change::new(Action::Delete, Kind::RabbitmqUser, display_name).field(
                 "state",
                 "present",
                 Value::Null,
@@ -131,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         None => (Action::Create, None),
     };
-    let mut change = Change::new(action, KIND, display_name);
+    let mut change = Change::new(action, Kind::RabbitmqUser, display_name);
     let password = args.password.as_deref().unwrap_or_default();
     match &before {
         None => {

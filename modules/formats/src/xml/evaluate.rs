@@ -4,9 +4,6 @@ use super::tree::{Kind, Name, NodeId, Tree};
 use super::xpath::{Axis, Expression, NodeTest, Path, Step};
 use std::cmp::Ordering;
 
-#[doc(hidden)]
-pub use crate::compat::xml_evaluate::*;
-
 /// A node or one of its attributes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Item {

@@ -8,9 +8,6 @@ use reader::Reader;
 use std::collections::HashMap;
 use std::fmt::Write;
 
-#[doc(hidden)]
-pub use crate::compat::xml_tree::*;
-
 /// The maximum nesting depth of elements, as in libxml2.
 const MAX_ELEMENT_DEPTH: usize = 256;
 /// The namespace of the predeclared `xml` prefix.

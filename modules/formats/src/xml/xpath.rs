@@ -5,9 +5,6 @@
 
 use super::tree::is_valid_name;
 
-#[doc(hidden)]
-pub use crate::compat::xml_xpath::*;
-
 /// The maximum nesting depth of expressions.
 const MAX_DEPTH: usize = 60;
 

@@ -4,8 +4,8 @@ use super::sources::directory_account_failure;
 use super::{Accounts, GROUP, GroupEntry, did_not_converge, has_program};
 use crate::overlay::creators::HostObject;
 use protocol::change::{Action, Change};
+use protocol::name_service::Key;
 use protocol::outcome::ModuleError;
-use protocol::unstable::name_service::Key;
 use protocol::value::Value;
 
 /// A group on the host.

@@ -35,7 +35,7 @@ impl Accounts<'_> {
             gid,
             times: (0.0, 0.0),
             flags: None,
-            supposed: None,
+            assumed: None,
         };
         let cause = self.host.overlay.may_affect(Read::Target(&home)).filter(|it| !it.is_opaque);
         if let Some(creator) = cause.map(|cause| cause.description.to_owned()) {
@@ -43,7 +43,7 @@ impl Accounts<'_> {
             // home. Its mode, owner and group are therefore only assumed.
             let assumed =
                 Some(AssumedAttributes { by: creator, mode: true, owner: true, group: true });
-            self.host.overlay().nodes.insert(home, Some(Node { supposed: assumed, ..node }));
+            self.host.overlay().nodes.insert(home, Some(Node { assumed: assumed, ..node }));
             return Ok(());
         }
         for parent in home.ancestors().skip(1).collect::<Vec<_>>().into_iter().rev() {

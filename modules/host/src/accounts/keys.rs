@@ -4,6 +4,7 @@ use super::{Accounts, User};
 use crate::Command;
 use crate::overlay::{Node, NodeKind};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -55,7 +56,7 @@ impl Accounts<'_> {
                 return Err(failure.hint("`force: true` replaces it").into());
             }
             self.host.record_change(
-                Change::new(Action::Create, "ssh_key", file.to_string_lossy()).field(
+                Change::new(Action::Create, Kind::SshKey, file.to_string_lossy()).field(
                     "type",
                     Value::Null,
                     key.kind.as_str(),
@@ -99,7 +100,7 @@ impl Accounts<'_> {
                 gid: self.host.account_lookup().require_gid(&group)?,
                 times: (0.0, 0.0),
                 flags: None,
-                supposed: None,
+                assumed: None,
             };
             let directory = self.host.files().resolve_symlinks(directory)?;
             self.host.overlay().insert(directory, node);
@@ -171,6 +172,7 @@ fn chown_to_user(path: &Path, user: &User) -> Result<(), ModuleError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ModuleRun;
     use crate::test_support::TestHost;
 
     #[test]
@@ -192,7 +194,7 @@ mod tests {
             passphrase,
             force: false,
         };
-        harness.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         harness.host.accounts().converge_key(&user, &key).expect("a key");
         let opens = |with: &str| {
             harness.host.query(&Command::new([

@@ -4,13 +4,10 @@ use crate::Host;
 use crate::overlay::creators::HostObject;
 pub use crate::overlay::is_absent;
 use protocol::hash_map::HashMap;
+use protocol::name_service::{GroupEntry, Key, PasswdEntry};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::unstable::name_service::{GroupEntry, Key, PasswdEntry};
 use protocol::value::Value;
 use std::path::PathBuf;
-
-#[doc(hidden)]
-pub use crate::compat::accounts_lookup::*;
 
 /// Resolves a host's account names and IDs, including accounts that the plan would create.
 pub struct AccountResolver<'a> {
@@ -93,11 +90,6 @@ impl<'a> AccountResolver<'a> {
             }
         }
         Ok(self.host.find_account::<PasswdEntry>(Key::Name(user))?.map(|user| user.home.into()))
-    }
-
-    /// Returns the GID of the user's primary group.
-    pub fn primary_group(&mut self, user: &str) -> Result<Option<u32>, ModuleError> {
-        Ok(self.host.find_account::<PasswdEntry>(Key::Name(user))?.map(|user| user.gid))
     }
 
     /// Resolves a task's `require_uid` to a UID.
@@ -269,6 +261,7 @@ fn placeholder_id(name: &str) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ModuleRun;
     use crate::large_content::LargeContent;
     use crate::{BlobSource, Command};
 
@@ -283,7 +276,7 @@ mod tests {
     fn resolves_root_and_ids_and_refuses_unknown_names() {
         let mut host = Host::new(Box::new(Nothing));
         for live in [false, true] {
-            host.begin_module_run(live, Vec::new());
+            host.begin_module_run(ModuleRun::new(live, Vec::new()));
             let mut names = host.account_lookup();
             assert_eq!(names.user_id("root").expect("readable"), Some(0));
             assert_eq!(names.user_id("4711").expect("readable"), Some(4711));
@@ -315,7 +308,7 @@ mod tests {
         assert_eq!(names.require_gid("known").expect("planned"), 4711);
         assert_eq!(names.group_name(4711).expect("readable"), "known");
         assert_eq!(names.user_id("root").expect("readable"), None);
-        host.begin_module_run(true, Vec::new());
+        host.begin_module_run(ModuleRun::new(true, Vec::new()));
         assert_eq!(
             host.account_lookup().user_id("new").expect("readable"),
             None,

@@ -14,13 +14,10 @@ use super::{Command, Host};
 pub use groups::{DesiredGroup, Group};
 pub use keys::{DesiredKeyPair, SshKeyInfo};
 pub use protocol::arguments::home_of;
+pub use protocol::name_service::{GroupEntry, PasswdEntry, parse_group, parse_passwd};
 use protocol::outcome::{Failure, ModuleError};
-pub use protocol::unstable::name_service::{GroupEntry, PasswdEntry, parse_group, parse_passwd};
 use std::path::Path;
 pub use users::{Ageing, DesiredUser, User};
-
-#[doc(hidden)]
-pub use crate::compat::accounts::*;
 
 /// Manages the users and groups of a host.
 pub struct Accounts<'a> {

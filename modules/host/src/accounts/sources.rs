@@ -1,8 +1,8 @@
 //! Finds accounts for modules: in the local files as a plan leaves them, and in the directory.
 
 use crate::Host;
+use protocol::name_service::{self, Account, Key};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::unstable::name_service::{self, Account, Key};
 use std::collections::HashMap;
 use std::path::Path;
 

@@ -16,8 +16,8 @@ use crate::files::edit::lines;
 use crate::overlay::creators::HostObject;
 use prediction::from_overlay_state;
 use protocol::change::{Action, Change};
+use protocol::name_service::Key;
 use protocol::outcome::{Failure, ModuleError};
-use protocol::unstable::name_service::Key;
 use protocol::value::Value;
 
 /// A user on the host.

@@ -170,7 +170,7 @@ pub(crate) fn set_flags(file: &File, flags: u32) -> io::Result<()> {
 
 /// Returns the address of an abstract Unix socket, which has no file and disappears when its
 /// process exits.
-pub(crate) fn abstract_socket_address(name: String) -> io::Result<SocketAddr> {
+pub fn abstract_socket_address(name: String) -> io::Result<SocketAddr> {
     SocketAddr::from_abstract_name(name)
 }
 

@@ -102,7 +102,7 @@ pub(crate) fn set_flags(_file: &File, _flags: u32) -> io::Result<()> {
 }
 
 /// Fails as unsupported: macOS has no abstract Unix sockets.
-pub(crate) fn abstract_socket_address(_name: String) -> io::Result<SocketAddr> {
+pub fn abstract_socket_address(_name: String) -> io::Result<SocketAddr> {
     Err(linux_only_error())
 }
 

@@ -26,9 +26,6 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use ureq::http::{Request as HttpRequest, Uri};
 
-#[doc(hidden)]
-pub use crate::compat::clients_http::*;
-
 /// The default maximum response size in bytes.
 const MAX_RESPONSE_BYTES: u64 = 64 << 30;
 /// The redirect policy of a request.
@@ -55,8 +52,8 @@ pub struct Request {
     pub body: Option<Vec<u8>>,
     /// The timeout for the whole request.
     pub timeout: Duration,
-    /// The idle timeout: how long to wait for the server, if less than `timeout`.
-    pub patience: Duration,
+    /// How long to wait for the server, if less than `timeout`.
+    pub idle_timeout: Duration,
     /// If true, the server's certificate is verified.
     pub validate_certs: bool,
     /// If true, the proxy environment variables are honoured.
@@ -104,7 +101,7 @@ impl Request {
             headers: Vec::new(),
             body: None,
             timeout: Duration::from_secs(30),
-            patience: Duration::MAX,
+            idle_timeout: Duration::MAX,
             validate_certs: true,
             use_proxy: true,
             redirects: RedirectPolicy::All,
@@ -301,7 +298,7 @@ impl Host {
     /// Converts a failure like `defer_failure`, except that it stays a failure for a check-mode
     /// task within a real run.
     pub fn defer_failure_in_plan(&self, failure: Failure) -> ModuleError {
-        if self.task.is_check_only { failure.into() } else { self.defer_failure(failure) }
+        if self.run.is_check_only { failure.into() } else { self.defer_failure(failure) }
     }
 }
 
@@ -339,6 +336,9 @@ pub enum HttpError {
     /// The server did not respond, or there was an HTTP or TLS protocol error.
     #[error("Request failed: {0}")]
     Request(String),
+    /// The server's host name has no address.
+    #[error("Request failed: {}", self.reason())]
+    HostNotFound,
     /// The response started but could not be read to the end.
     #[error("HTTP Error while fetching {url}: Incomplete read, {why}")]
     Broken {
@@ -349,9 +349,24 @@ pub enum HttpError {
     },
 }
 
-/// The reason in [`HttpError::Request`] if the host name cannot be resolved. Adding a variant for
-/// this would break the public API.
-pub(crate) const HOST_NOT_FOUND: &str = "the host name is not known";
+impl HttpError {
+    /// Returns the reason alone.
+    pub fn reason(&self) -> &str {
+        match self {
+            HttpError::Request(why) | HttpError::Broken { why, .. } => why,
+            HttpError::HostNotFound => "the host name is not known",
+        }
+    }
+}
+
+impl From<ureq::Error> for HttpError {
+    fn from(error: ureq::Error) -> HttpError {
+        match error {
+            ureq::Error::HostNotFound => HttpError::HostNotFound,
+            other => HttpError::Request(error_message(other)),
+        }
+    }
+}
 
 impl From<String> for HttpError {
     fn from(why: String) -> HttpError {
@@ -371,7 +386,7 @@ fn error_message(error: ureq::Error) -> String {
             tls_error.map_or_else(|| e.to_string(), tls::describe_error)
         }
         ureq::Error::ConnectionFailed => "connection refused".to_string(),
-        ureq::Error::HostNotFound => HOST_NOT_FOUND.to_string(),
+
         ureq::Error::Other(e) => e.to_string(),
         e => e.to_string(),
     }
@@ -510,8 +525,7 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
     let http_request = http_request.body(()).map_err(|e| e.to_string())?;
     let new_client = || PooledClient::new(request, proxy.clone(), target_connector.clone());
     let (client, mut http_response) =
-        connections::send_pooled(request, &http_request, pool.as_ref(), new_client)
-            .map_err(error_message)?;
+        connections::send_pooled(request, &http_request, pool.as_ref(), new_client)?;
     let headers = http_response
         .headers()
         .iter()

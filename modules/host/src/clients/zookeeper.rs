@@ -4,8 +4,8 @@
 //! <https://zookeeper.apache.org/doc/r3.8.0/zookeeperProgrammers.html>.
 
 use crate::Host;
+use protocol::name_service::resolve_host;
 use protocol::outcome::{Failure, ModuleError};
-use protocol::unstable::name_service::resolve_host;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};

@@ -1,8 +1,7 @@
 //! Reports the new lines of a program's output while it runs.
 
 use super::{ChildProcesses, Command, MAX_OUTPUT_BYTES};
-use protocol::unstable::private_keys;
-use protocol::value::SECRET_PLACEHOLDER;
+use protocol::value::{SECRET_PLACEHOLDER, private_keys};
 use protocol::wire::{LiveOutput, OutputLines};
 use std::borrow::Cow;
 use std::fmt;
@@ -29,7 +28,6 @@ impl fmt::Debug for Subscription {
 
 impl ChildProcesses {
     /// Sends the output of later programs to `send`, or with `None` nowhere.
-    #[doc(hidden)]
     pub fn report_output(
         &self,
         settings: Option<LiveOutput>,

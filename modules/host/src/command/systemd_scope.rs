@@ -11,9 +11,6 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-#[doc(hidden)]
-pub use crate::compat::command_systemd_scope::*;
-
 /// True if this process is an agent, which nothing expects to remain part of its session or
 /// service.
 static IS_AGENT: AtomicBool = AtomicBool::new(false);

@@ -13,17 +13,14 @@ mod sysfs;
 mod virtualization;
 
 use super::Host;
+use protocol::name_service::{self, Key};
 use protocol::outcome::ModuleError;
-use protocol::unstable::name_service::{self, Key};
 use protocol::value::{Map, Value};
 pub use python::INTERPRETER_FACT;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 pub use subsets::FactSelection;
-
-#[doc(hidden)]
-pub use crate::compat::facts::*;
 
 /// A group of facts that is gathered together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +42,7 @@ impl Subset {
     ///
     /// # Errors
     /// Fails on the first unknown name that is not an exclusion.
-    pub fn from_gather_subset(names: &[String]) -> Result<Vec<Subset>, String> {
+    pub(crate) fn from_gather_subset(names: &[String]) -> Result<Vec<Subset>, String> {
         let (mut wanted, mut excluded, mut explicit) = (Vec::new(), Vec::new(), Vec::new());
         for name in names {
             let (is_negated, name) =
@@ -80,22 +77,13 @@ impl Subset {
 
     /// Returns the parts of the `min` subset that `gather_subset` lists individually alongside
     /// `!min`, or `None` if it does not restrict `min` that way.
-    pub fn selected_min_parts(names: &[String]) -> Option<Vec<&str>> {
+    pub(crate) fn selected_min_parts(names: &[String]) -> Option<Vec<&str>> {
         let excludes_min = names.iter().any(|name| name == "!min");
         let is_min_part =
             |name: &&str| *name != "min" && Subset::subset_of(name) == Some(Subset::Min);
         let parts: Vec<&str> = names.iter().map(String::as_str).filter(is_min_part).collect();
         (excludes_min && !parts.is_empty() && !names.iter().any(|name| name == "min"))
             .then_some(parts)
-    }
-
-    /// Returns true if a fact of the `min` subset belongs to `part`, or to a part that it depends
-    /// on.
-    pub fn is_fact_in_part(fact: &str, part: &str) -> bool {
-        subsets::prerequisites(part)
-            .iter()
-            .chain([&part])
-            .any(|part| Subset::is_fact_directly_in_part(fact, part))
     }
 
     /// Returns true if a fact belongs to the `gather_subset` name `part` itself, ignoring its
@@ -340,15 +328,5 @@ mod tests {
             (parts(&["!all", "pkg_mgr"]), parts(&["!all", "!min", "network"]), parts(&["all"])),
             (None, None, None)
         );
-        for (fact, part, belongs) in [
-            ("pkg_mgr", "pkg_mgr", true),
-            ("user_id", "pkg_mgr", false),
-            ("distribution_version", "distribution", true),
-            ("system", "platform", true),
-            ("system_capabilities", "platform", false),
-            ("os_family", "service_mgr", true),
-        ] {
-            assert_eq!(Subset::is_fact_in_part(fact, part), belongs, "{fact} {part}");
-        }
     }
 }

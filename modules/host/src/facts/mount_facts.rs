@@ -7,9 +7,6 @@ use std::collections::{HashMap, HashSet};
 use std::sync::mpsc;
 use std::time::Duration;
 
-#[doc(hidden)]
-pub use crate::compat::facts_mount_facts::*;
-
 pub(super) fn gather() -> Vec<Value> {
     let table = parse_mountinfo(&read_or_empty("/proc/self/mountinfo"));
     let uuids = uuids_by_device();

@@ -8,7 +8,7 @@ use crate::packages::PackageManager;
 use crate::processes::environment::CivilTime;
 use crate::services::systemd::Scope;
 use crate::{Command, Host};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
 use std::collections::HashMap;
 use std::path::Path;

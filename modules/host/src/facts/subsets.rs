@@ -11,14 +11,6 @@ const DEPENDENCIES: [(&str, &[&str]); 4] = [
     ("service_mgr", &["distribution", "platform"]),
 ];
 
-/// Returns the parts of the `min` subset that the subset `name` depends on.
-pub(super) fn prerequisites(name: &str) -> &'static [&'static str] {
-    DEPENDENCIES
-        .iter()
-        .find(|(dependent, _)| *dependent == name)
-        .map_or(&[], |(_, prerequisites)| prerequisites)
-}
-
 /// The selection of facts that `gather_subset` describes.
 #[derive(Debug, Clone)]
 pub struct FactSelection {

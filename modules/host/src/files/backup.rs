@@ -74,10 +74,10 @@ impl Files<'_> {
             let mut kept = self.xattrs_to_keep(&resolved, &attributes)?;
             // An outdated program must not stay privileged.
             kept.remove(xattrs::CAPABILITIES);
-            let is_secret = self.host.secret || self.host.holds_secret(&resolved);
-            let was_secret = std::mem::replace(&mut self.host.secret, is_secret);
+            let is_secret = self.host.writes_secret || self.host.holds_secret(&resolved);
+            let was_secret = std::mem::replace(&mut self.host.writes_secret, is_secret);
             let watched = self.host.before_path_change(&backup_path, true, false);
-            self.host.secret = was_secret;
+            self.host.writes_secret = was_secret;
             let result = system::replace(&backup_path, &content, &attributes, &kept);
             self.host.after_path_change(watched);
             result.map_err(|e| io_failure("back up", path, &e))?;
@@ -90,7 +90,7 @@ impl Files<'_> {
                 gid,
                 times: (stat.times.0, stat.times.1),
                 flags: None,
-                supposed: None,
+                assumed: None,
             };
             self.host.overlay.insert(backup_path.clone(), node);
         }

@@ -33,7 +33,9 @@ impl Files<'_> {
         if let Some((kind, absent)) = desired.entry.as_ref().and_then(Entry::declared_resource) {
             self.host.declare_resource(kind, display_path(path), absent);
         }
-        if matches!(desired.entry, Some(Entry::File(_))) && (desired.secret || self.host.secret) {
+        if matches!(desired.entry, Some(Entry::File(_)))
+            && (desired.secret || self.host.writes_secret)
+        {
             self.host.mark_as_secret(path);
         }
         if differs {

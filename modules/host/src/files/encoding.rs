@@ -3,9 +3,6 @@
 use crate::{Command, Host};
 pub use protocol::byte_text::{decode_lossless, display_if_text, escape_for_display, to_raw_bytes};
 
-#[doc(hidden)]
-pub use crate::compat::files_encoding::*;
-
 /// An error in encoding or decoding text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EncodingError {
@@ -78,19 +75,6 @@ fn convert_with_iconv(
         true => Ok(output.stdout),
         false => Err(EncodingError::Unfit),
     }
-}
-
-/// Encodes `text` in the encoding `name`, and returns it in the form of `decode_lossless`, so that
-/// it can be compared with or inserted into a file read that way.
-///
-/// # Errors
-/// See [`encode`].
-pub fn encode_to_lossless_text(
-    text: &str,
-    name: &str,
-    host: &mut Host,
-) -> Result<String, EncodingError> {
-    encode(text, name, host).map(|bytes| decode_lossless(&bytes))
 }
 
 /// Returns the module failure for an encoding error in reading or writing `path`.

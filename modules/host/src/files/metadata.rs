@@ -2,8 +2,7 @@
 //! extended attributes.
 //!
 //! A replaced file keeps them, a new path gets them as [`Creation`] selects, and a task may override
-//! parts of the context. `DesiredPath` is released and cannot gain fields, so the desired metadata
-//! applies to a scope instead ([`Host::with_metadata`]).
+//! parts of the context. The desired metadata applies to every path of a scope ([`Host::with_metadata`]).
 
 pub(crate) mod context;
 pub(super) mod default_acl;
@@ -57,7 +56,6 @@ pub struct DesiredMetadata {
 
 impl Host {
     /// Runs `work` with the desired metadata as `edit` leaves it.
-    #[doc(hidden)]
     pub fn with_metadata<T>(
         &mut self,
         edit: impl FnOnce(&mut DesiredMetadata),
@@ -71,13 +69,11 @@ impl Host {
     }
 
     /// Runs `work` on paths to which the task's `setype` and related arguments do not apply.
-    #[doc(hidden)]
     pub fn without_declared_context<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         self.with_metadata(|metadata| metadata.context = SecurityContext::default(), work)
     }
 
     /// Returns the desired metadata for the rest of this module run.
-    #[doc(hidden)]
     pub fn desired_metadata(&mut self) -> &mut DesiredMetadata {
         self.memory.module_run.get_or_default()
     }
@@ -187,7 +183,6 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    #[doc(hidden)]
     pub fn is_new_in_plan(&mut self, path: &Path) -> Result<bool, ModuleError> {
         let resolved = self.resolve(path, true)?;
         let is_emptied = |ancestor| self.host.overlay.emptied_paths.contains_key::<Path>(ancestor);
@@ -199,7 +194,6 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    #[doc(hidden)]
     pub fn is_planned_without_capabilities(&mut self, path: &Path) -> Result<bool, ModuleError> {
         let resolved = self.resolve(path, true)?;
         let on_disk = system::stat(&resolved).map_err(|e| io_failure("stat", path, &e))?;

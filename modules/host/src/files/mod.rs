@@ -18,23 +18,24 @@ pub(crate) mod system;
 mod traversal;
 mod view;
 
-#[doc(hidden)]
-pub use crate::compat::files::*;
-
 #[cfg(test)]
 mod tests;
 
 use super::Host;
 use crate::large_content::LargeContent;
-pub use crate::overlay::assumptions::{Assumption, AssumptionLog};
-pub use attributes::flags::ChattrFlags;
-pub use attributes::flags::letters_to_names as attribute_names;
+pub use crate::overlay::assumptions::Assumption;
+pub(crate) use crate::overlay::assumptions::AssumptionLog;
+pub use attributes::flags::{ChattrFlags, letters_to_names as attribute_names};
 pub use content::desired::display_path;
 use content::read_cache::ReadCache;
 pub use content::stamp::FileStamp;
+pub use metadata::context::SecurityContext;
+pub use metadata::{Creation, DesiredMetadata};
+pub use private_text::TextSource;
 use std::path::PathBuf;
 pub use syncing::{sync_directories, sync_new_files};
 pub(crate) use system::open as open_for_reading;
+pub use system::{read_with_size, umask};
 pub(crate) use traversal::HashedContent;
 
 /// Provides access to a host's files.

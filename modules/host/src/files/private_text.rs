@@ -10,10 +10,10 @@ use crate::Host;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use protocol::change::{Change, Field};
-use protocol::unstable::withheld::{
+use protocol::value::{Map, Value};
+use protocol::withheld::{
     NOT_SHOWN, withhold_content, withhold_field, withhold_lines, withhold_strings,
 };
-use protocol::value::{Map, Value};
 use std::collections::HashSet;
 use std::path::Path;
 
@@ -21,7 +21,6 @@ const READ: u32 = 0o4;
 const SEARCH: u32 = 0o1;
 
 /// Where the text that a request writes comes from.
-#[doc(hidden)]
 pub enum TextSource {
     /// The task declares whole files.
     Task,
@@ -51,13 +50,11 @@ pub(crate) fn is_private_mode(mode: u32, acl: Option<&[u8]>) -> bool {
 
 impl Host {
     /// Sets what the following changes may show. `hides_diff` is true for `diff: false`.
-    #[doc(hidden)]
     pub fn set_text_source(&mut self, source: TextSource, hides_diff: bool) {
         self.memory.agent.set(Disclosure { source, hides_diff });
     }
 
     /// Keeps what the current module run writes out of reports, if it comes from a private file.
-    #[doc(hidden)]
     pub fn inherit_privacy(&mut self, source: &Path) {
         if self.is_private_file(source) {
             self.set_text_source(TextSource::PrivateFile, self.hides_diff());
@@ -82,7 +79,6 @@ impl Host {
     }
 
     /// Returns true if a file is private. So is one that cannot be examined.
-    #[doc(hidden)]
     pub fn is_private_file(&mut self, path: &Path) -> bool {
         let Ok(resolved) = self.files().resolve_symlinks(path) else { return true };
         !self.is_open_to_everyone(&resolved, READ) || self.is_private_path(&resolved)
@@ -118,7 +114,6 @@ impl Host {
 
     /// Withholds the host's text from the diff that an external module reports, unless the diff is
     /// that of a public file at `path`.
-    #[doc(hidden)]
     pub fn withhold_reported_text(&mut self, change: &mut Change, path: Option<&Path>) {
         let is_private = path.is_none_or(|path| !path.is_file() || self.is_private_file(path));
         self.withhold_private_text(change, is_private);

@@ -2,7 +2,7 @@
 //! an apply.
 
 use super::*;
-use crate::{BlobSource, Command};
+use crate::{BlobSource, Command, ModuleRun};
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -25,7 +25,7 @@ const HELLO_HASH: &str = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5
 
 fn host(live: bool) -> Host {
     let mut host = Host::new(Box::new(HelloBlobs));
-    host.begin_module_run(live, Vec::new());
+    host.begin_module_run(ModuleRun::new(live, Vec::new()));
     host
 }
 
@@ -109,7 +109,7 @@ fn file_is_created_changed_and_removed() {
     let path = dir.path().join("f");
     let made =
         plan_and_apply(&path, &DesiredPath { mode: Some(Mode::Bits(0o640)), ..file("one\n") });
-    assert_eq!((made[0].action, made[0].kind.as_str()), (Action::Create, "file"));
+    assert_eq!((made[0].action, made[0].kind.name()), (Action::Create, "file"));
     assert_eq!(changed_fields(&made[0]), ["state", "content", "mode", "owner", "group"]);
     assert_eq!(made[0].fields[1].after, Value::str("one\n"));
     assert_eq!(made[0].fields[2].after, Value::str("0640"));
@@ -266,7 +266,7 @@ fn links_are_created_retargeted_and_followed() {
     fs::write(&real, "x").expect("written");
     let made = plan_and_apply(&link, &entry(Entry::Link("real".into())));
     assert_eq!(
-        (made[0].kind.as_str(), changed_fields(&made[0])[..2].to_vec()),
+        (made[0].kind.name(), changed_fields(&made[0])[..2].to_vec()),
         ("link", vec!["state", "target"])
     );
     plan_and_apply(&link, &file("through"));

@@ -8,7 +8,7 @@ use super::{Files, display_path, system};
 use crate::Host;
 use formats::digest;
 use protocol::change::Change;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -63,13 +63,12 @@ impl HashedContent {
 impl Host {
     /// Runs `work`, which visits many files, with caches for the last resolved directory and for
     /// account names. Only plans use the caches, because `work` may change the host by any means.
-    pub fn with_traversal_cache<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
+    pub(crate) fn with_traversal_cache<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         if self.live { work(self) } else { self.traverse(work) }
     }
 
     /// Like `with_traversal_cache`, but also in an apply. `work` must change the host only through
     /// `Files::converge` and `write_file`.
-    #[doc(hidden)]
     pub fn traverse<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         self.begin_traversal();
         let result = work(self);
@@ -91,7 +90,7 @@ impl Host {
     pub(crate) fn invalidate_traversal_cache(&mut self, change: &Change) {
         let Some(cache) = self.memory.module_run.get_mut::<TraversalCache>() else { return };
         let name = change.name.rsplit('/').next().unwrap_or_default();
-        if Kind::of(&change.kind) != Kind::File || ACCOUNT_DATABASE_FILES.contains(&name) {
+        if change.kind.get() != Kind::File || ACCOUNT_DATABASE_FILES.contains(&name) {
             *cache = TraversalCache::default();
         }
     }
@@ -223,6 +222,7 @@ impl Files<'_> {
 #[cfg(test)]
 mod tests {
     use super::TraversalCache;
+    use crate::ModuleRun;
     use crate::files::{Content, DesiredPath, Entry};
     use crate::test_support::TestHost;
 
@@ -283,7 +283,7 @@ mod tests {
         std::fs::create_dir(&directory).unwrap();
         let desired =
             DesiredPath { entry: Some(Entry::File(Content::of("x"))), ..DesiredPath::default() };
-        harness.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         harness.host.traverse(|host| {
             assert!(host.files().converge(&directory.join("a"), &desired).unwrap());
             assert!(!host.files().converge(&directory.join("a"), &desired).unwrap());

@@ -153,7 +153,6 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails if the path cannot be resolved.
-    #[doc(hidden)]
     pub fn is_replaced_in_plan(&mut self, path: &Path) -> Result<bool, ModuleError> {
         let resolved = self.resolve(path, true)?;
         Ok(!self.host.live

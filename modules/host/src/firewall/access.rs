@@ -8,7 +8,6 @@ use indexmap::{IndexMap, IndexSet};
 use protocol::outcome::{Failure, ModuleError};
 
 /// What one task declares.
-#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub struct PortAccess<'a> {
     /// The firewall to configure.
@@ -63,7 +62,6 @@ impl Firewall<'_> {
     ///
     /// # Errors
     /// The rules cannot be read or changed, or another rule overrides the declared ones.
-    #[doc(hidden)]
     pub fn converge_access(&mut self, access: &PortAccess<'_>) -> Result<(), ModuleError> {
         let PortAccess { backend, zone, open, permanent, .. } = *access;
         if backend == Backend::Nftables {

@@ -16,15 +16,17 @@ pub mod zones;
 
 use super::{Command, Host, Output};
 use crate::files::{Content, DesiredPath, Entry, encoding};
+pub use access::PortAccess;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
+pub use simulation::firewalld::{ZoneConfig, ZoneEdit};
+pub use simulation::iptables::{IptablesEdit, IptablesTable, RulePresence, SimulatedTable};
+pub use simulation::ufw::UfwEdit;
 use std::fmt;
 use std::net::IpAddr;
 use std::path::Path;
+pub use unfiltered::declare_without_firewall;
 
-#[doc(hidden)]
-pub use crate::compat::firewall::*;
-use access::PortAccess;
 pub(crate) use access::{Claimant, PortClaim};
 pub(crate) use changes::Edit;
 
@@ -160,15 +162,6 @@ fn normalise_network(text: &str) -> Result<String, String> {
         l if l == max_prefix_length => Ok(address.to_string()),
         l => Ok(format!("{address}/{l}")),
     }
-}
-
-/// The runtime and permanent state of a port range.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct PortState {
-    /// True if the ports are open now.
-    pub open: bool,
-    /// True if the ports will be open after a reboot.
-    pub permanent: bool,
 }
 
 /// Manages a host's firewall.

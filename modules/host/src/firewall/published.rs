@@ -6,9 +6,6 @@ use crate::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
-#[doc(hidden)]
-pub use crate::compat::firewall_published::*;
-
 /// The NAT chains in which Docker, Podman and its older CNI plugins put their forwarding rules.
 const CONTAINER_NAT_CHAINS: [&str; 4] =
     ["DOCKER", "NETAVARK-HOSTPORT-DNAT", "NETAVARK-DN-", "CNI-"];

@@ -5,7 +5,7 @@ use super::rules::{Network, Ruleset, Traffic};
 use super::{Backend, Claimant, Firewall, KIND, OpenPorts, PortAccess};
 use crate::Host;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 
 const FIELD: &str = "open to";
@@ -33,7 +33,7 @@ pub fn declare_without_firewall(
 
 /// Returns true if the change reports ports that no firewall filters.
 pub(crate) fn is_unfiltered_port(change: &Change) -> bool {
-    Kind::of(&change.kind) == Kind::Port && change.fields.iter().any(|field| field.name == FIELD)
+    change.kind.get() == Kind::Port && change.fields.iter().any(|field| field.name == FIELD)
 }
 
 impl Firewall<'_> {

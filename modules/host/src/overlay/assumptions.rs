@@ -3,9 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-#[doc(hidden)]
-pub use crate::compat::overlay_assumptions::*;
-
 /// How a module run treats a missing path that an earlier task may create.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assumption {
@@ -18,7 +15,7 @@ pub enum Assumption {
 
 /// The assumptions that a module run has made.
 #[derive(Debug)]
-pub struct AssumptionLog {
+pub(crate) struct AssumptionLog {
     pub(crate) assumption: Assumption,
     /// Missing paths that an earlier action may create, each with that action's description.
     pub(crate) uncertain_paths: BTreeMap<PathBuf, String>,

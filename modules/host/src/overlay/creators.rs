@@ -4,8 +4,6 @@ use super::package_contents::ObservedPackage;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
-pub use crate::compat::possible_effects::PossibleEffects;
-
 /// What the Filesystem Hierarchy Standard leaves to administrators and other vendors.
 const LOCAL_DIRECTORIES: [&str; 3] = ["/opt", "/srv", "/usr/local"];
 

@@ -8,7 +8,7 @@ use super::influence::Extent;
 use super::shared_map::SharedSet;
 use super::step_list::Key;
 use super::{Overlay, path_serialization};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -19,9 +19,10 @@ const ANY_PACKAGE: &str = "an earlier package";
 
 /// The resources that a step may create or change.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum Footprint {
+pub enum Footprint {
     /// The step is opaque, as an unknown program is.
     Anything,
+    /// It changes only what is listed.
     Only {
         /// These paths, with everything below them and their missing parents.
         #[serde(with = "path_serialization::set")]
@@ -150,7 +151,7 @@ impl StepRange {
 
 impl Overlay {
     /// Records a planned step whose effects the overlay does not simulate.
-    pub(crate) fn add_step(&mut self, description: impl Into<String>, footprint: Footprint) {
+    pub fn add_step(&mut self, description: impl Into<String>, footprint: Footprint) {
         if matches!(footprint, Footprint::Anything) {
             self.settled = SharedSet::default();
         }
@@ -158,7 +159,6 @@ impl Overlay {
     }
 
     /// Records a planned step that may create anything but paths, such as containers.
-    #[doc(hidden)]
     pub fn add_step_with_objects(&mut self, description: String) {
         self.add_step(description, Footprint::OBJECTS);
     }
@@ -468,7 +468,7 @@ mod tests {
         let mut overlay = after([Footprint::Package(Package::new(false))]);
         let (mode, times) = (0o755, (0.0, 0.0));
         let kind = NodeKind::Directory;
-        let node = Node { kind, mode, uid: 0, gid: 0, times, flags: None, supposed: None };
+        let node = Node { kind, mode, uid: 0, gid: 0, times, flags: None, assumed: None };
         let (directory, file) = (Path::new("/etc/shop"), Path::new("/etc/shop/x"));
         let affects = |overlay: &Overlay| {
             [Read::NewPath(file), Read::Target(file), Read::Entries(directory)]

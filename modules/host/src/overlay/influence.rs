@@ -5,7 +5,7 @@ use super::footprint::Footprint;
 use super::shared_map::{SharedMap, SharedSet};
 use super::{Node, NodeKind, Overlay};
 use protocol::change::{Action, Change, PACKAGE_LISTS};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -103,12 +103,15 @@ pub(crate) struct PendingActions {
 impl PendingActions {
     /// Records a planned change. The code that plans a command records its effects instead.
     pub(crate) fn add_change(&mut self, change: &Change) {
-        let kind = Kind::of(&change.kind);
+        let kind = change.kind.get();
         let is_new_package = kind == Kind::Package && change.action == Action::Create;
         if is_new_package {
             self.installs_package = true;
-        } else if !kind.is_path() && kind != Kind::Command && !self.kinds.contains(&change.kind) {
-            self.kinds.insert(change.kind.clone());
+        } else if !kind.is_path()
+            && kind != Kind::Command
+            && !self.kinds.contains(change.kind.name())
+        {
+            self.kinds.insert(change.kind.to_string());
         }
     }
 

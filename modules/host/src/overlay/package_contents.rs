@@ -5,7 +5,7 @@ use super::creators::Package;
 use super::footprint::{Footprint, Step};
 use super::{AssumedAttributes, Node, NodeKind, Overlay, path_serialization};
 use crate::large_content::LargeContent;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::Value;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
@@ -73,7 +73,7 @@ impl PackagedFile {
             gid: self.gid.unwrap_or_default(),
             times: (0.0, 0.0),
             flags: None,
-            supposed: (owner || group).then(assumed),
+            assumed: (owner || group).then(assumed),
         }
     }
 }

@@ -21,6 +21,7 @@ use crate::{Command, Output};
 use cache::{dnf_cache_dir, is_dnf5, private_dnf_cache};
 use names::{Request, refers_to};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::collections::HashSet;
@@ -158,7 +159,6 @@ impl Packages<'_> {
     }
 
     /// Returns the major version of the host's `dnf` command.
-    #[doc(hidden)]
     pub fn dnf_major_version() -> u8 {
         if is_dnf5() { 5 } else { 4 }
     }
@@ -410,7 +410,7 @@ impl Packages<'_> {
             return Ok(Vec::new());
         }
         for row in &wanted {
-            self.host.record_change(Change::new(Action::Create, "package file", file(row)));
+            self.host.record_change(Change::new(Action::Create, Kind::PackageFile, file(row)));
         }
         let directory = (!directory.is_empty()).then(|| format!("--downloaddir={directory}"));
         let extra_args: Vec<&str> =

@@ -7,30 +7,25 @@ mod lists;
 pub(crate) mod observe;
 mod other_managers;
 mod queued_packages;
-mod released;
 mod spec;
 
 use debian::{apt, dpkg, repair};
+use protocol::kind::Kind;
 
 use super::{Command, Host, Output};
 use crate::overlay::creators::Package;
 use crate::overlay::footprint::Footprint;
 pub use apt::{AptOptions, RetryPolicy, UpgradeMode};
 pub use dnf::DnfOptions;
-pub use dpkg::installed_files;
 pub use other_managers::PackageManagerCli;
 use protocol::change::{Action, Change, PACKAGE_LISTS};
 use protocol::model::planned::PlannedValue;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
-pub use released::Waiting;
 use std::path::Path;
 
-#[doc(hidden)]
-pub use crate::compat::packages::*;
-
 /// The overlay's kind for packages. The state is the version, or null after removal.
-pub(crate) const PACKAGE_KIND: &str = "package";
+pub(crate) const PACKAGE_KIND: &str = Kind::Package.name();
 
 /// The kind for dpkg selections, such as `install` or `hold`.
 pub const SELECTION_KIND: &str = "selection";
@@ -109,7 +104,7 @@ pub enum PackageState {
 
 /// One package that a transaction touches.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct PackageStep {
+pub(crate) struct PackageStep {
     /// The package name, with its architecture if that is foreign: `libc6:i386`, `glibc.i686`.
     pub name: String,
     /// The installed version, if any.
@@ -145,7 +140,7 @@ impl PackageStep {
         let before = unknown_before
             .filter(|_| action != Action::Create)
             .unwrap_or_else(|| self.before.clone().into());
-        Change::new(action, PACKAGE_KIND, &*self.name).field("version", before, after)
+        Change::new(action, Kind::Package, &*self.name).field("version", before, after)
     }
 }
 
@@ -157,7 +152,7 @@ fn unknown_removal() -> ModuleError {
 
 /// The return value in which a failure describes the package changes that are missing from the
 /// reviewed plan.
-pub const UNREVIEWED_PACKAGES_KEY: &str = "unreviewed_packages";
+pub(crate) const UNREVIEWED_PACKAGES_KEY: &str = "unreviewed_packages";
 
 impl Packages<'_> {
     /// Rejects installations and removals that are not in the reviewed plan, before anything
@@ -171,9 +166,8 @@ impl Packages<'_> {
         if !self.host.is_live() {
             return Ok(());
         }
-        let is_reviewed = |step: &PackageStep| match &self.host.reviewed {
-            Some(reviewed) => released::is_reviewed(reviewed, step),
-            None => self.host.job_permit().is_none_or(|job| job.permits(&step.to_change(None))),
+        let is_reviewed = |step: &PackageStep| {
+            self.host.job_permit().is_none_or(|job| job.permits(&step.to_change(None)))
         };
         let describe_step = |step: &PackageStep| match (&step.before, &step.after) {
             (_, None) if !step.unknown => format!("removing {}", step.name),
@@ -333,39 +327,6 @@ fn not_converged_error(names: &[String], wanted: PackageState) -> ModuleError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use protocol::messages::ReviewedPackages;
-
-    #[test]
-    fn only_reviewed_packages_are_installed_or_removed() {
-        let mut harness = crate::test_support::TestHost::new();
-        let step = |name: &str, after: Option<&str>| PackageStep {
-            name: name.into(),
-            after: after.map(Into::into),
-            ..PackageStep::default()
-        };
-        let mut refused = |open: bool, step: PackageStep| {
-            harness.host.begin_module_run(true, Vec::new());
-            let come = vec![("tool".to_string(), Some("1".to_string())), ("any".to_string(), None)];
-            harness.host.reviewed = Some(ReviewedPackages { come, go: vec!["old".into()], open });
-            match harness.host.packages().require_reviewed(&[step]) {
-                Ok(()) => None,
-                Err(ModuleError::Failed(failure)) => Some(failure.message),
-                Err(ModuleError::Unknown(why)) => panic!("{why}"),
-            }
-        };
-        for (name, after) in [("tool", Some("1")), ("any", Some("7")), ("old", None)] {
-            assert_eq!(refused(false, step(name, after)), None, "{name}");
-        }
-        assert_eq!(refused(true, step("more", Some("1"))), None);
-        assert_eq!(
-            refused(false, step("more", Some("1"))).as_deref(),
-            Some("the reviewed plan does not include: installing more 1")
-        );
-        assert!(
-            refused(true, step("tool", Some("2"))).is_some()
-                && refused(true, step("tool", None)).is_some()
-        );
-    }
 
     #[test]
     fn versions_are_unknown_if_apply_updates_lists_first() {

@@ -9,7 +9,6 @@ impl Host {
     /// # Errors
     /// The query failed. In a plan, the result is unknown instead if an earlier task may fix the
     /// cause, for example by starting a service.
-    #[doc(hidden)]
     pub fn require_answer(
         &self,
         output: Output,
@@ -23,7 +22,6 @@ impl Host {
 
     /// Like `require_answer`, for a program that also exits with an error to report that it found
     /// nothing. `means_none` recognises that output.
-    #[doc(hidden)]
     pub fn require_answer_or_none(
         &self,
         output: Output,

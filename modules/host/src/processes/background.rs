@@ -8,10 +8,10 @@ use crate::Host;
 use crate::command::{absent_variables, io_error_message, systemd_scope};
 use crate::review::job::JobPermit;
 use protocol::change::Change;
-use protocol::messages;
-use protocol::messages::{Request, Response, Status};
-use protocol::outcome::{Failure, ModuleError};
+use protocol::outcome::{Failure, FailureCause, ModuleError};
 use protocol::value::{Map, Value};
+use protocol::wire;
+use protocol::wire::{JobSettings, Operation, Permission, Request, Response, Status};
 use rustix::fs::FlockOperation;
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File, OpenOptions, Permissions};
@@ -21,13 +21,6 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-#[doc(hidden)]
-pub use crate::compat::processes_background::*;
-
-/// The module name of a request that starts an async job. Its arguments are `jid`, `folder`,
-/// `seconds`, `module` and `args`.
-pub const ASYNC_WRAPPER_MODULE: &str = "async_wrapper";
-
 /// The default directory for results files.
 pub const DEFAULT_ASYNC_DIR: &str = "~/.ansible_async";
 
@@ -36,15 +29,18 @@ pub const DEFAULT_ASYNC_DIR: &str = "~/.ansible_async";
 pub struct Job {
     /// The job ID, which is also the name of its results file.
     pub id: String,
+    /// The ID of the run that started it.
+    pub run: String,
     /// The path of the results file.
     pub file: PathBuf,
-    /// The timeout in seconds.
-    pub seconds: u64,
+    /// The time limit.
+    pub timeout_seconds: u64,
     /// The module request to run.
     pub request: Request,
     /// The file content that the module needs, fetched in advance because the job cannot reach the
     /// controller.
     pub contents: Vec<BundledContent>,
+    permit: Option<JobPermit>,
 }
 
 /// File content bundled with a job.
@@ -53,7 +49,7 @@ pub struct BundledContent {
     /// The hex digest of the content.
     pub hash: String,
     /// The bytes.
-    #[serde(with = "messages::bytes")]
+    #[serde(with = "wire::bytes")]
     pub data: Vec<u8>,
 }
 
@@ -61,57 +57,50 @@ pub struct BundledContent {
 const CONTENT_ARGUMENTS: [&str; 2] = ["_blob", "_support"];
 
 /// Returns true if `id` is a valid async job id, and so safe as a file name.
-pub fn is_valid_job_id(id: &str) -> bool {
+pub(crate) fn is_valid_job_id(id: &str) -> bool {
     !id.is_empty()
         && !id.starts_with('.')
         && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '.')
 }
 
 impl Job {
-    /// Builds an async job from a request for [`ASYNC_WRAPPER_MODULE`], fetching the file content
-    /// that its module will need.
-    pub fn from_request(host: &mut Host, request: Request) -> Result<Job, ModuleError> {
-        let text = |name: &str| {
-            request.args.get(name).and_then(Value::as_str).unwrap_or_default().to_string()
-        };
-        let id = text("jid");
+    /// Builds the job for a request, and fetches the file content that its module will need. `run` is
+    /// the ID of the current run.
+    pub fn new(
+        host: &mut Host,
+        settings: JobSettings,
+        mut request: Request,
+        run: String,
+    ) -> Result<Job, ModuleError> {
+        let JobSettings { id, directory, timeout_seconds, is_awaited } = settings;
         if !is_valid_job_id(&id) {
             return Err(ModuleError::failed(format!("`{id}` is not a valid job ID")));
         }
-        let seconds =
-            request.args.get("seconds").and_then(Value::as_int).unwrap_or(0).unsigned_abs();
-        let args = request.args.get("args").and_then(Value::as_map).cloned().unwrap_or_default();
-        let file = host.expand_home(&text("folder")).join(&id);
+        let file = host.expand_home(&directory).join(&id);
         let hashes = CONTENT_ARGUMENTS
             .iter()
-            .filter_map(|name| args.get(*name)?.as_str())
+            .filter_map(|name| request.args.get(*name)?.as_str())
             .flat_map(|text| parse_cached_libraries(text).unwrap_or_else(|| vec![text]))
             .map(str::to_owned);
         let contents = hashes
             .map(|hash| Ok(BundledContent { data: host.fetch_content(&hash)?.into_vec(), hash }))
             .collect::<Result<_, ModuleError>>()?;
-        Ok(Job {
-            id,
-            file,
-            seconds,
-            contents,
-            request: Request { module: text("module"), args, timeout: 0, ..request },
-        })
+        // The agent reviews and journals the start of the job, which cannot reach the controller.
+        request.operation = Operation::RunModule;
+        request.permission = Permission::Any;
+        request.step = None;
+        request.notifications.are_recorded = true;
+        request.recording.undo.take_if(|_| !is_awaited);
+        // A later `async_status` may read it.
+        request.is_result_unused = false;
+        Ok(Job { id, run, file, timeout_seconds, request, contents, permit: None })
     }
 
     /// Starts the job in a detached process that outlives this one, and returns its initial status
-    /// (`ansible_job_id`, `results_file` …).
-    pub fn start(&self) -> Result<Map, ModuleError> {
-        self.start_with(None)
-    }
-
-    /// Like `start`, but restricts the job to the packages that the current request may change.
-    #[doc(hidden)]
-    pub fn start_reviewed(&self, host: &Host) -> Result<Map, ModuleError> {
-        self.start_with(host.permit_for_job())
-    }
-
-    fn start_with(&self, permit: Option<JobPermit>) -> Result<Map, ModuleError> {
+    /// (`ansible_job_id`, `results_file` …). It may change only the packages that the current request
+    /// may change.
+    pub fn start(mut self, host: &Host) -> Result<Map, ModuleError> {
+        self.permit = host.permit_for_job();
         let directory = self.file.parent().unwrap_or(Path::new("/"));
         let io_failure = |action: &str, path: &Path, e: &io::Error| {
             ModuleError::failed(format!(
@@ -146,9 +135,7 @@ impl Job {
         }
         let mut child = process.spawn().map_err(|e| io_failure("start", program, &e))?;
         if let Some(mut stdin) = child.stdin.take() {
-            // The released `Job` has no field for the permit, which therefore follows it.
-            messages::encode(self)
-                .and_then(|job| stdin.write_all(&[job, messages::encode(&permit)?].concat()))
+            wire::frames::write_frame(&mut stdin, &self)
                 .map_err(|e| io_failure("send the job to", program, &e))?;
         }
         // Reap the child, or it would remain a zombie for as long as the agent runs.
@@ -161,8 +148,13 @@ impl Job {
     /// # Errors
     /// Fails if no job can be read.
     pub fn receive(mut reader: impl Read) -> io::Result<Job> {
-        messages::read_frame(&mut reader)?
+        wire::frames::read_frame(&mut reader)?
             .ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))
+    }
+
+    /// Restricts the host of this process to the package changes that were reviewed for the job.
+    pub fn restrict(&self, host: &mut Host) {
+        self.permit.iter().for_each(|permit| host.memory.agent.set(permit.clone()));
     }
 
     /// Locks the job's results file to show that the job is running, for as long as the returned
@@ -187,6 +179,9 @@ impl Job {
                 state.insert("failed".into(), true.into());
                 state.insert("msg".into(), failure.message.into());
                 state.extend(failure.returns);
+                if let Some(cause) = failure.cause {
+                    state.insert("_cause".into(), Value::from_json(&serde_json::to_value(cause)?));
+                }
             }
             Status::Skipped => drop(state.insert("skipped".into(), true.into())),
             Status::Done | Status::Unknown(_) | Status::Refused => {}
@@ -230,7 +225,7 @@ impl Job {
             .truncate(true)
             .mode(0o600)
             .open(&temporary_path)?;
-        file.write_all(Value::from(state.clone()).to_json().to_string().as_bytes())?;
+        file.write_all(Value::from(state.clone()).to_json_text().as_bytes())?;
         file.sync_all()?;
         fs::rename(&temporary_path, &self.file)
     }
@@ -242,6 +237,8 @@ pub struct JobStatus {
     pub state: Map,
     /// The changes that the job made, once it has finished.
     pub changes: Vec<Change>,
+    /// Why it failed.
+    pub cause: Option<FailureCause>,
 }
 
 impl Host {
@@ -262,17 +259,20 @@ impl Host {
                 )));
             }
         };
-        let json: serde_json::Value = serde_json::from_str(&text).map_err(|e| {
+        let state = Value::parse_json(&text).map_err(|e| {
             Failure::new(format!("could not parse job output: {e}"))
                 .with("ansible_job_id", id)
                 .with("finished", true)
         })?;
-        let mut state = Value::from_json(&json).as_map().cloned().unwrap_or_default();
+        let json = state.to_json();
+        let mut state = state.as_map().cloned().unwrap_or_default();
         state.shift_remove("_changes");
+        state.shift_remove("_cause");
+        let cause = json.get("_cause").and_then(|cause| FailureCause::deserialize(cause).ok());
         let changes =
             json.get("_changes").cloned().and_then(|changes| serde_json::from_value(changes).ok());
         state.insert("results_file".into(), file.display().to_string().into());
-        Ok(JobStatus { state, changes: changes.unwrap_or_default() })
+        Ok(JobStatus { state, cause, changes: changes.unwrap_or_default() })
     }
 
     /// Returns true if an async job has finished or is still running, and false if it was killed or

@@ -16,7 +16,6 @@ const REPORTED_KIND: &str = "reported by a module";
 /// How a plan's earlier changes may affect the result of an external module. Later variants mean
 /// more influence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum PlanInfluence {
     /// Nothing has changed.
     None,

@@ -11,11 +11,9 @@ use formats::command_line::candidate_names;
 use formats::program_path::program_name;
 use protocol::model::format1::has_unknown_part;
 use protocol::value::{Map, Value};
+pub use read_only::is_read_only_line;
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
-
-#[doc(hidden)]
-pub use crate::compat::processes_effects::*;
 
 /// What a command may create.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -271,7 +269,7 @@ pub fn predict_for_task(module: &str, args: &Map) -> CommandEffects {
 }
 
 /// Predicts what the command `argv` may create when it runs in `working_dir`.
-pub fn predict_for_command(argv: &[String], working_dir: &Path) -> CommandEffects {
+pub(crate) fn predict_for_command(argv: &[String], working_dir: &Path) -> CommandEffects {
     if let Some(line) = shell_script_of(argv) {
         return line::predict_effects(line, working_dir);
     }

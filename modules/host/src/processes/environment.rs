@@ -9,13 +9,11 @@ pub use formats::calendar::{CivilTime, civil_from_days};
 use formats::shell::{needs_quotes, quoted};
 use protocol::arguments::PathExpansionContext;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
+use protocol::name_service::{self, Key};
 use protocol::outcome::ModuleError;
-use protocol::unstable::name_service::{self, Key};
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
-
-#[doc(hidden)]
-pub use crate::compat::processes_environment::*;
 
 impl Host {
     /// Returns an environment variable as the task's programs see it.
@@ -78,7 +76,7 @@ impl Host {
 
     /// Expands a leading `~` or `~user` in a path to the home directory.
     pub fn expand_home(&self, path: &str) -> PathBuf {
-        let expanded = protocol::unstable::expand_home_with(path, |user| {
+        let expanded = protocol::home::expand_home_with(path, |user| {
             if user.is_empty() {
                 let uid = rustix::process::geteuid().as_raw();
                 self.env_var("HOME").or_else(|| name_service::user(Key::Id(uid)).map(|u| u.home))
@@ -90,31 +88,8 @@ impl Host {
         std::ffi::OsString::from_vec(protocol::byte_text::to_raw_bytes(&expanded)).into()
     }
 
-    /// Runs the script with the content hash `blob`: writes it to a private directory, runs it with
-    /// `arguments` (through `interpreter`, if given), and removes it. The change is recorded as
-    /// `script NAME`. Returns `None` in a plan that cannot observe the script.
-    pub fn execute_script(
-        &mut self,
-        name: &str,
-        blob: &str,
-        interpreter: &[String],
-        arguments: &[String],
-        cwd: Option<PathBuf>,
-    ) -> Result<Option<Output>, ModuleError> {
-        let join =
-            |words: &[String]| words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
-        self.execute_script_in_shell(
-            "/bin/sh",
-            (name, blob),
-            &join(interpreter),
-            &join(arguments),
-            cwd,
-        )
-    }
-
-    /// Like `execute_script`, but `interpreter` and `arguments` are code for `shell`, which runs
-    /// them as one line with the script's path between them.
-    #[doc(hidden)]
+    /// Runs an uploaded script from a private directory. `interpreter` and `arguments` are code for
+    /// `shell`, which runs them as one line with the script's path between them.
     pub fn execute_script_in_shell(
         &mut self,
         shell: &str,
@@ -131,7 +106,11 @@ impl Host {
             let command = Command::new([program.unwrap_or(shell)]);
             self.require_startable(&Command { cwd: cwd.clone(), ..command })?;
         }
-        self.record_change(Change::new(Action::Run, "command", format!("script {command_line}")));
+        self.record_change(Change::new(
+            Action::Run,
+            Kind::Command,
+            format!("script {command_line}"),
+        ));
         let output = if self.is_live() || self.observes_command() {
             let content = self.fetch_content(blob)?;
             let directory = PrivateDirectory::for_programs()?;

@@ -7,12 +7,9 @@ use crate::state_files::private_directory::{PrivateDirectory, write_private_exec
 use crate::{Command, Host, Output};
 use formats::digest;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
-
-#[doc(hidden)]
-pub use crate::compat::processes_external_program::*;
 
 /// An external module to run.
 pub struct ExternalModule<'a> {
@@ -52,18 +49,7 @@ except Exception as error:
 "#;
 
 impl Host {
-    /// Runs an external module from a temporary directory and returns its output. A plan only
-    /// records it and returns `None`, unless the module supports check mode (`supports_check_mode`)
-    /// and the plan has changed nothing yet.
-    pub fn run_external_module(
-        &mut self,
-        program: &ExternalModule<'_>,
-        supports_check_mode: bool,
-    ) -> Result<Option<Output>, ModuleError> {
-        self.run_module_with_libraries(program, &[], supports_check_mode)
-    }
-
-    /// Like `run_external_module`, for a Python module whose libraries are given by digest,
+    /// Runs a Python module whose libraries are given by digest,
     /// starting with the one that contains `ansible.module_utils`. They are cached on this host,
     /// and the module runs in a fork of a warm interpreter if possible.
     pub fn run_module_with_libraries(
@@ -143,7 +129,7 @@ impl Host {
         };
         let context = self.programs.command_context();
         let output = self.python.fork(&call, &context).map(|job| job.run(program.name, &context));
-        if self.secret {
+        if self.writes_secret {
             // The task's environment variables may be secret, and would remain visible in the
             // process list.
             self.python.discard_with_environment(context.environment);
@@ -163,12 +149,13 @@ impl Host {
     /// the change is not checked. In a plan, the module may have created anything.
     pub fn record_reported_change(&mut self, module: &str, mut change: Change) {
         // The kind is the module's name, and must not pass for a built-in kind of that name.
-        let kind = std::mem::take(&mut change.kind);
+        let kind = change.kind.to_string();
         change.kind =
-            if Kind::of(&kind) == Kind::Other { kind.clone() } else { format!("{kind} module") };
+            if Kind::of(&kind) == Kind::Other { kind.clone() } else { format!("{kind} module") }
+                .into();
         self.record_unchecked(change);
         if let Some(recorded) = self.changes.pending.last_mut() {
-            recorded.kind = kind;
+            recorded.kind = kind.into();
         }
         if !self.is_live() {
             self.overlay().add_step(format!("the module `{module}`"), Footprint::Anything);
@@ -177,7 +164,7 @@ impl Host {
 
     /// Records in a plan that this module would run, with unknown effects on the host.
     pub fn record_planned_module_run(&mut self, module: &str) {
-        self.record_change(Change::new(Action::Run, "module", module));
+        self.record_change(Change::new(Action::Run, Kind::Module, module));
         self.overlay().add_step(format!("the module `{module}`"), Footprint::Anything);
     }
 }

@@ -8,7 +8,6 @@ use std::fs::File;
 impl Host {
     /// Runs a program with one option on `input`, and returns its output. Files carry the data, because
     /// captured output has a limit.
-    #[doc(hidden)]
     pub fn filter(
         &mut self,
         [program, option]: [&str; 2],

@@ -20,6 +20,4 @@ pub mod wait;
 
 pub use crate::command;
 pub use environment::{CivilTime, civil_from_days};
-
-#[doc(hidden)]
-pub use crate::compat::processes::*;
+pub use session::enter_session;

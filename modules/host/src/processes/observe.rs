@@ -10,7 +10,7 @@ use crate::overlay::footprint::Read;
 use crate::overlay::influence::Extent;
 use crate::state_files::private_directory::PrivateDirectory;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use sandbox::{Access, Hindrance, Observation, Options};
@@ -37,49 +37,21 @@ const MAX_COMPARED_FILE_BYTES: u64 = 1 << 20;
 /// A shorter word of output could occur in a file by chance.
 const MIN_REPEATED_BYTES: usize = 8;
 
-/// The state of a module run that may observe its command.
-#[derive(Default)]
-pub(crate) struct ObservationState {
-    is_enabled: bool,
-    /// True for `changed_when: false`.
-    is_declared_read_only: bool,
-    /// The playbook's directory, if the task runs on the controller.
-    project: Option<PathBuf>,
-    /// The paths at or below which the command was found to write.
-    writes: Vec<PathBuf>,
-}
-
 impl Host {
-    /// Sets whether the current module run may observe its task's command.
-    #[doc(hidden)]
-    pub fn set_observes_command(
-        &mut self,
-        is_enabled: bool,
-        is_declared_read_only: bool,
-        project: Option<PathBuf>,
-    ) {
-        self.task.observation.project = project;
-        self.task.observation.is_declared_read_only = is_declared_read_only;
-        self.task.observation.is_enabled = is_enabled;
-    }
-
     /// Restores the overlay from before a task with `changed_when: false`, but keeps the writes that
     /// observing its command has revealed.
-    #[doc(hidden)]
     pub fn restore_overlay_after_read_only_task(&mut self, overlay: Overlay) {
         self.overlay = overlay;
-        self.overlay.pending.undeclared_writes.extend(self.task.observation.writes.iter().cloned());
+        self.overlay.pending.undeclared_writes.extend(self.task.observed_writes.iter().cloned());
     }
 
     /// Returns true if the sandbox has stopped the current module run's command at a write.
-    #[doc(hidden)]
     pub fn has_observed_write(&self) -> bool {
-        !self.task.observation.writes.is_empty()
+        !self.task.observed_writes.is_empty()
     }
 
     /// Like `run_and_record`, for the command that a task names, whose result has `reported_line` as
     /// `cmd`. A plan returns its output if it can observe the command.
-    #[doc(hidden)]
     pub fn run_task_command(
         &mut self,
         command: &Command,
@@ -94,12 +66,12 @@ impl Host {
             return self.run_and_record(command);
         };
         // The command has no effects for later tasks to allow for.
-        self.record_change(Change::new(Action::Run, Kind::Command.name(), line));
+        self.record_change(Change::new(Action::Run, Kind::Command, line));
         Ok(Some(output))
     }
 
     pub(crate) fn observes_command(&self) -> bool {
-        !self.live && self.task.observation.is_enabled
+        !self.live && self.run.observes_command
     }
 
     /// Returns the output that the apply will get from a command, or warns why it is unknown.
@@ -114,11 +86,10 @@ impl Host {
         tracing::debug!(is_certain = result.is_ok(), "observed a command");
         result
             .map_err(|reason| {
-                let state = &self.task.observation;
                 // Nobody expects a plan to have the result of a command that is meant to make changes.
-                let is_expected = !state.is_declared_read_only
-                    && (!state.writes.is_empty() || self.overlay.may_change_anything());
-                if !self.unseen && !is_expected {
+                let is_expected = !self.run.is_declared_read_only
+                    && (self.has_observed_write() || self.overlay.may_change_anything());
+                if !self.is_result_unused() && !is_expected {
                     self.warn(format!("the command's result is known after apply: {reason}"));
                 }
             })
@@ -174,7 +145,7 @@ impl Host {
         let mut process = crate::command::process_for(command, &self.programs.command_context())
             .or(Err(Hindrance::NotStarted))?;
         let defaults = Options::default();
-        let limit = if self.unseen { UNUSED_RESULT_TIMEOUT } else { defaults.timeout };
+        let limit = if self.is_result_unused() { UNUSED_RESULT_TIMEOUT } else { defaults.timeout };
         let timeout = self.time_left().map_or(limit, |left| left.min(limit));
         let options = Options { stdin: command.stdin.clone(), clock_offset, timeout, ..defaults };
         if !has_scratch {
@@ -215,11 +186,11 @@ impl Host {
             // It was stopped at its first write. A name of its own choice is a temporary file beside
             // the real target.
             let directory = path.parent().filter(|_| !is_named_or_present(path, source));
-            self.task.observation.writes.push(directory.unwrap_or(path).to_path_buf());
+            self.task.observed_writes.push(directory.unwrap_or(path).to_path_buf());
             let working_dir = self.working_directory(command.cwd.as_deref());
             for named in super::effects::predict_for_command(&command.argv, &working_dir).paths {
                 let resolved = self.files().resolve_symlinks(&named).unwrap_or(named);
-                self.task.observation.writes.push(resolved);
+                self.task.observed_writes.push(resolved);
             }
         }
         match hindrance.path() {
@@ -305,7 +276,7 @@ impl Host {
             **access == Access::Content && !path.starts_with("/proc") && path.is_file()
         });
         // The sandbox reports resolved paths.
-        let project = self.task.observation.project.as_ref().and_then(|it| it.canonicalize().ok());
+        let project = self.run.project_directory.as_ref().and_then(|it| it.canonicalize().ok());
         files.any(|(path, _)| {
             // The copy of a task's script is private, but its text is not.
             let is_source =

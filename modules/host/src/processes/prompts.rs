@@ -7,6 +7,7 @@ use crate::overlay::footprint::Footprint;
 use crate::{Command, Host, Output};
 use formats::python_regex::Pattern;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use rustix::pty::{grantpt, ptsname, unlockpt};
 use rustix::termios::{LocalModes, OptionalActions, Winsize, tcgetattr, tcsetattr, tcsetwinsize};
@@ -17,9 +18,6 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::Child;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
-
-#[doc(hidden)]
-pub use crate::compat::processes_prompts::*;
 
 /// The number of most recent output bytes that are searched for a prompt.
 const SEARCH_WINDOW_BYTES: usize = 2000;
@@ -45,7 +43,7 @@ pub struct InteractiveSettings {
     /// If true, the terminal echoes the responses.
     pub echo: bool,
     /// The timeout for the next prompt or the program's exit, or `None` for no timeout.
-    pub patience: Option<Duration>,
+    pub reply_timeout: Option<Duration>,
 }
 
 /// The result of an interactive session.
@@ -69,7 +67,7 @@ impl Host {
         command: &Command,
         settings: &InteractiveSettings,
     ) -> Result<Option<InteractiveResult>, ModuleError> {
-        self.record_change(Change::new(Action::Run, "command", command.command_line()));
+        self.record_change(Change::new(Action::Run, Kind::Command, command.command_line()));
         if !self.is_live() {
             self.overlay().add_step(format!("`{}`", command.command_line()), Footprint::Anything);
             return Ok(None);
@@ -124,7 +122,7 @@ fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
 }
 
 /// Reads the child's output from the terminal master `master` and answers its prompts until it
-/// exits. If the prompt timeout (`patience`) or the task's timeout expires, kills it and sets
+/// exits. If the prompt timeout (`reply_timeout`) or the task's timeout expires, kills it and sets
 /// `late` in the result. Fails if a prompt has no response left.
 fn answer_prompts(
     child: &mut Child,
@@ -142,7 +140,7 @@ fn answer_prompts(
     let mut prompt_counts = vec![0; settings.questions.len()];
     let (mut transcript, mut pending) = (Vec::new(), Vec::new());
     let next_deadline =
-        || settings.patience.and_then(|timeout| Instant::now().checked_add(timeout));
+        || settings.reply_timeout.and_then(|timeout| Instant::now().checked_add(timeout));
     let (mut prompt_deadline, mut timed_out, mut exit_status) = (next_deadline(), false, None);
     loop {
         if let Some((index, remaining_output)) = find_prompt(settings, &pending) {

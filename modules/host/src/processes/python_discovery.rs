@@ -16,24 +16,12 @@ const UNVERSIONED_NAMES: [&str; 4] =
 #[derive(Serialize, Deserialize)]
 pub(crate) struct DiscoveredPython(String);
 
-/// The interpreters that the host's variables choose for this module run.
-struct Candidates(Vec<String>);
-
 impl Host {
-    /// Sets the interpreters that this module run prefers to the discovered one.
-    #[doc(hidden)]
-    pub fn set_python_candidates(&mut self, names: Vec<String>) {
-        if !names.is_empty() {
-            self.memory.module_run.set(Candidates(names));
-        }
-    }
-
     /// Returns the path of the interpreter, or `None` if the host has no Python.
     pub(crate) fn discover_python(&mut self) -> Option<String> {
         // A task's `environment` does not affect Ansible's discovery either.
         let search_path = std::env::var_os("PATH").unwrap_or_default();
-        let candidates =
-            self.memory.module_run.get::<Candidates>().into_iter().flat_map(|all| &all.0);
+        let candidates = self.run.python_candidates.iter();
         let earlier = self.memory.agent.get::<DiscoveredPython>().map(|python| &python.0);
         if let Some(python) = candidates.chain(earlier).find_map(|name| locate(name, &search_path))
         {

@@ -8,6 +8,7 @@ use crate::overlay::creators::HostObject;
 use crate::overlay::footprint::Footprint;
 use formats::command_line::candidate_names;
 use protocol::change::Change;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -80,7 +81,8 @@ impl Host {
     /// A plan does not run the program and returns `None`. From then on, missing objects that the
     /// program may create are *unknown* instead of absent.
     pub fn run_and_record(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
-        let change = Change::new(protocol::change::Action::Run, "command", command.command_line());
+        let change =
+            Change::new(protocol::change::Action::Run, Kind::Command, command.command_line());
         // A plan has no entry for a command that cannot start. The apply must report that failure
         // instead of refusing an unapproved change.
         if !self.live || self.needs_approval(&change) {
@@ -202,7 +204,7 @@ impl Host {
 
     /// Removes the last recorded change if `result` shows that its command could not be started.
     pub(crate) fn drop_change_if_not_started<T>(&mut self, result: &Result<T, ModuleError>) {
-        if matches!(result, Err(ModuleError::Failed(failure)) if failure.before_anything) {
+        if matches!(result, Err(ModuleError::Failed(failure)) if failure.is_before_start) {
             self.discard_last_change();
         }
     }
@@ -225,7 +227,6 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the reviewed plan does not permit the change.
-    #[doc(hidden)]
     pub fn begin_server_change(&mut self) -> Result<(), ModuleError> {
         self.require_approval()?;
         self.memory.query_outputs.clear();
@@ -261,6 +262,7 @@ impl Host {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ModuleRun;
 
     #[test]
     fn plan_queries_once_and_apply_each_time() {
@@ -268,7 +270,7 @@ mod tests {
         let counter = harness.path("counter").display().to_string();
         let command = Command::new(["sh", "-c", "echo x >>\"$0\"; grep -c x \"$0\"", &counter]);
         let mut asked = |live: bool| {
-            harness.host.begin_module_run(live, Vec::new());
+            harness.host.begin_module_run(ModuleRun::new(live, Vec::new()));
             harness.host.query_cached(&command).unwrap().stdout_text().trim().to_owned()
         };
         assert_eq!([asked(false), asked(false)], ["1", "1"]);
@@ -286,7 +288,7 @@ mod tests {
         let counter = harness.path("counter").display().to_string();
         let command = Command::new(["sh", "-c", "echo x >>\"$0\"; grep -c x \"$0\"", &counter]);
         let ask = |is_live: bool| {
-            harness.host.begin_module_run(is_live, Vec::new());
+            harness.host.begin_module_run(ModuleRun::new(is_live, Vec::new()));
             harness.host.query_cached(&command).unwrap().stdout_text().trim().to_owned()
         };
         assert_eq!([true, true, false, false, true].map(ask), ["1", "2", "3", "3", "4"]);

@@ -2,16 +2,13 @@
 //! earlier tasks may satisfy it.
 
 use crate::Host;
+use protocol::name_service::resolve_host;
 use protocol::outcome::ModuleError;
-use protocol::unstable::name_service::resolve_host;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
-
-#[doc(hidden)]
-pub use crate::compat::processes_wait::*;
 
 /// The timing of a polling loop.
 #[derive(Debug, Clone, Copy)]

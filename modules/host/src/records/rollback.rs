@@ -22,9 +22,9 @@ use crate::state_files::store;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
 use data_encoding::HEXLOWER;
 use protocol::change::Change;
-pub use protocol::messages::RollbackState;
-use protocol::messages::RollbackTimer;
 use protocol::outcome::{Failure, ModuleError};
+pub use protocol::wire::RollbackState;
+use protocol::wire::RollbackTimer;
 use restore_commands::RollbackStep;
 use sha2::{Digest, Sha256};
 use std::fs::{self, File};
@@ -33,9 +33,6 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
-
-#[doc(hidden)]
-pub use crate::compat::rollback::*;
 
 // These names are stored on hosts and appear in the rollback's shell scripts, so they cannot change.
 const TIMERS_DIRECTORY: &str = "guards";
@@ -70,7 +67,7 @@ impl Host {
         module: &str,
         changes: &[Change],
     ) -> Result<(), ModuleError> {
-        let reruns_command = timer.again && matches!(module, "command" | "shell");
+        let reruns_command = timer.repeats_command && matches!(module, "command" | "shell");
         let irreversible =
             changes.iter().find(|change| !restore_commands::can_roll_back(change, reruns_command));
         let Some(Change { kind, name, .. }) = irreversible else { return Ok(()) };
@@ -306,6 +303,7 @@ mod tests {
     use super::*;
     use crate::test_support::TestHost;
     use protocol::change::Action;
+    use protocol::kind::Kind;
 
     fn put_back(directory: &Path, steps: &[RollbackStep]) {
         let script = directory.join("script");
@@ -320,10 +318,10 @@ mod tests {
         harness.write("gone/deep/x", "x");
         let path = |name: &str| harness.path(name).display().to_string();
         let changes = [
-            Change::new(Action::Update, "file", path("a file")),
-            Change::new(Action::Create, "directory", path("new")),
-            Change::new(Action::Create, "file", path("new/it's")),
-            Change::new(Action::Delete, "directory", path("gone")),
+            Change::new(Action::Update, Kind::File, path("a file")),
+            Change::new(Action::Create, Kind::Directory, path("new")),
+            Change::new(Action::Create, Kind::File, path("new/it's")),
+            Change::new(Action::Delete, Kind::Directory, path("gone")),
         ];
         let before = harness.tree();
         let kept = tempfile::tempdir().unwrap();
@@ -346,10 +344,10 @@ mod tests {
         let command = format!("folder=again; echo ${{folder}} >{}", harness.path("said").display());
         let file = Change::new(
             Action::Update,
-            "file",
+            Kind::File,
             harness.path("it's {folder}").display().to_string(),
         );
-        for change in [file, Change::new(Action::Run, "command", command)] {
+        for change in [file, Change::new(Action::Run, Kind::Command, command)] {
             harness.host.back_up_resource(&change, kept.path(), &mut steps).unwrap();
         }
         harness.write("it's {folder}", "after\n");
@@ -363,7 +361,7 @@ mod tests {
     #[test]
     fn irreversible_changes_are_refused() {
         let mut harness = TestHost::new();
-        let guard = RollbackTimer { id: "x".into(), seconds: 9, again: false };
+        let guard = RollbackTimer { id: "x".into(), seconds: 9, repeats_command: false };
         let mut reported = |module: &str, kind: &str, again| {
             let changes = [Change::new(
                 if kind == "command" { Action::Run } else { Action::Create },
@@ -372,7 +370,11 @@ mod tests {
             )];
             harness
                 .host
-                .require_revertible(&RollbackTimer { again, ..guard.clone() }, module, &changes)
+                .require_revertible(
+                    &RollbackTimer { repeats_command: again, ..guard.clone() },
+                    module,
+                    &changes,
+                )
                 .is_ok()
         };
         assert!(!reported("apt", "package", false) && reported("iptables", "rule", false));

@@ -1,6 +1,7 @@
 //! The files into which secrets were written. Their content is redacted wherever a later task shows
 //! or returns it.
 
+use crate::records::ledger::{job_records, storage};
 use crate::services::systemd::Unit;
 use crate::{Host, normalize_path};
 use protocol::ledger::Resource;
@@ -15,8 +16,10 @@ const MAX_COMPARED_FILE_BYTES: u64 = 1 << 20;
 /// The files that contain secrets.
 #[derive(Default)]
 pub(crate) struct SecretFiles {
-    /// Their normalised paths, loaded from the ledger on first use.
+    /// Their normalised paths. The recorded ones are loaded on first use.
     pub(crate) paths: Option<HashSet<String>>,
+    /// True if a job has finished since `paths` was loaded.
+    pub(crate) is_outdated: bool,
     /// True if the ledger could not be read, so that all files are treated as secret.
     pub(crate) treats_all_as_secret: bool,
     /// The resolved paths that tasks with `diff: false` have written. Loaded together with `paths`.
@@ -48,18 +51,33 @@ pub(crate) fn original_of_backup(path: &Path) -> Option<PathBuf> {
 
 impl Host {
     fn load_secret_files(&mut self) {
-        if self.secret_files.paths.is_none() {
-            let ledger = crate::records::ledger::storage::read_folded();
-            if let Err(why) = &ledger {
-                self.secret_files.treats_all_as_secret = true;
+        if self.secret_files.paths.is_some() && !self.secret_files.is_outdated {
+            return;
+        }
+        // Jobs are read first, because their files are deleted once the ledger has them.
+        let recorded =
+            job_records::concealed_files().and_then(|jobs| Ok((jobs, storage::read_folded()?)));
+        let SecretFiles { paths, is_outdated, treats_all_as_secret, hidden_diffs } =
+            &mut self.secret_files;
+        let paths = paths.get_or_insert_default();
+        *is_outdated = false;
+        match recorded {
+            Ok((jobs, ledger)) => {
+                paths.extend(ledger.secret_files());
+                paths.extend(jobs.secret.iter().map(|path| normalize_path(path)));
+                hidden_diffs.extend(ledger.files_with_hidden_diffs());
+                hidden_diffs.extend(jobs.with_hidden_diffs.iter().map(|path| normalize_path(path)));
+            }
+            Err(why) => {
+                *treats_all_as_secret = true;
                 self.warn(format!("file contents are hidden because they may be secret: {why}"));
             }
-            self.secret_files
-                .hidden_diffs
-                .extend(ledger.iter().flat_map(|ledger| ledger.files_with_hidden_diffs()));
-            self.secret_files.paths =
-                Some(ledger.map(|ledger| ledger.secret_files()).unwrap_or_default());
         }
+    }
+
+    /// Makes the next check read the records again.
+    pub(crate) fn invalidate_secret_files(&mut self) {
+        self.secret_files.is_outdated = true;
     }
 
     /// Returns true if a task with `diff: false` has written a file, in this run or a recorded one.
@@ -116,7 +134,7 @@ impl Host {
     /// secret. The content of a private file is kept out of reports.
     pub fn inherit_secrecy(&mut self, source: &Path) {
         self.record_copy_source(source);
-        self.secret |= self.holds_secret(source);
+        self.writes_secret |= self.holds_secret(source);
         self.inherit_privacy(source);
     }
 
@@ -136,7 +154,6 @@ impl Host {
 
     /// Stops the live output of the current request if its command line names a secret file. Whether
     /// the output repeats that file is known only when it is complete.
-    #[doc(hidden)]
     pub fn guard_live_output(&mut self, line: &Value) {
         let children = self.programs.children.clone();
         if children.reports_output() && !self.secret_files_named_in(&line.to_string()).is_empty() {
@@ -174,7 +191,6 @@ impl Host {
 
     /// Returns a unit's properties. If one of its files holds a secret, so may its environment and
     /// command lines, and systemd may still have those of the previous file.
-    #[doc(hidden)]
     pub fn unit_status(&mut self, unit: &Unit) -> Value {
         let files = [unit.property("FragmentPath"), unit.property("DropInPaths")].join(" ");
         let has_secret = files.split_whitespace().any(|path| self.holds_secret(Path::new(path)));

@@ -7,13 +7,11 @@ use super::fingerprints::FingerprintCache;
 use super::{digest, is_permitted};
 use crate::Host;
 use protocol::change::Change;
-use protocol::messages::read_frame;
 use protocol::wire::Permission;
 use serde::{Deserialize, Serialize};
-use std::io::{self, Read};
 
 /// The changes that an async job may make to packages.
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct JobPermit {
     permission: Permission,
     /// The digests of the changes that the controller approved in the dry run.
@@ -37,14 +35,6 @@ impl Host {
         })
     }
 
-    /// Reads the permit that follows a job in the input of its process, if there is one.
-    #[doc(hidden)]
-    pub fn receive_job_permit(&mut self, mut input: impl Read) -> io::Result<()> {
-        let permit: Option<Option<JobPermit>> = read_frame(&mut input)?;
-        permit.flatten().into_iter().for_each(|permit| self.memory.agent.set(permit));
-        Ok(())
-    }
-
     /// Returns the permit of the job that this process runs.
     pub(crate) fn job_permit(&self) -> Option<&JobPermit> {
         self.memory.agent.get()
@@ -54,15 +44,17 @@ impl Host {
 #[cfg(test)]
 mod tests {
     use super::FingerprintCache;
+    use crate::ModuleRun;
     use crate::test_support::TestHost;
     use protocol::change::{Action, Change};
-    use protocol::messages::encode;
+    use protocol::kind::Kind;
     use protocol::model::task_permit::TaskPermit;
     use protocol::value::Value;
     use protocol::wire::Permission;
+    use protocol::wire::frames::{decode, encode};
 
     fn install(name: &str, version: &str) -> Change {
-        Change::new(Action::Create, "package", name).field("version", Value::Null, version)
+        Change::new(Action::Create, Kind::Package, name).field("version", Value::Null, version)
     }
 
     #[test]
@@ -74,9 +66,9 @@ mod tests {
         let approved = &mut agent.host.restriction.as_mut().unwrap().approved;
         approved.extend(super::digest(&install("extra", "3")));
 
-        let frame = encode(&agent.host.permit_for_job()).unwrap();
-        job.host.receive_job_permit(&frame[..]).unwrap();
-        job.host.begin_module_run(true, Vec::new());
+        let frame = encode(&agent.host.permit_for_job().unwrap()).unwrap();
+        job.host.memory.agent.set(decode::<super::JobPermit>(&frame[4..]).unwrap());
+        job.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         let permit = job.host.job_permit().unwrap();
         let changes = [("tool", "1"), ("extra", "3"), ("tool", "2"), ("more", "1")];
         let verdicts = changes.map(|(name, version)| permit.permits(&install(name, version)));

@@ -4,12 +4,10 @@ use crate::overlay::creators::HostObject;
 use crate::services::systemd::RunState;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::Path;
-
-#[doc(hidden)]
-pub use crate::compat::services_init_scripts::*;
 
 /// An init system other than systemd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,7 +18,7 @@ pub enum InitSystem {
     Sysvinit,
 }
 
-const KIND: &str = "service";
+const KIND: &str = Kind::Service.name();
 
 impl InitSystem {
     /// Returns `Openrc` if the host has `openrc-run`, and `Sysvinit` otherwise.
@@ -123,7 +121,7 @@ impl Host {
         }
         let mut state = self.service_state(service)?;
         if let Some(enabled) = enabled.filter(|e| *e != state.enabled) {
-            self.record_change(Change::new(Action::Update, KIND, name).field(
+            self.record_change(Change::new(Action::Update, Kind::Service, name).field(
                 "enabled",
                 state.enabled,
                 enabled,
@@ -147,7 +145,7 @@ impl Host {
         if !verb.is_empty() {
             let before = if state.running { "running" } else { "stopped" };
             self.record_change(
-                Change::new(Action::Update, KIND, name).field("state", before, after),
+                Change::new(Action::Update, Kind::Service, name).field("state", before, after),
             );
             let pause = service.pause.filter(|_| verb == "restart" && state.running);
             let verbs = if pause.is_some() { vec!["stop", "start"] } else { vec![verb] };

@@ -2,11 +2,8 @@
 //! copies of it exist.
 
 use crate::state_files::store;
-use protocol::messages::AppliedPlanRecord;
+use protocol::wire::AppliedPlanRecord;
 use serde::{Deserialize, Serialize};
-
-#[doc(hidden)]
-pub use crate::compat::state_files_applied_plans::*;
 
 /// The maximum number of plans to remember.
 const MAX_PLANS: usize = 200;

@@ -14,9 +14,9 @@ pub struct PendingJournalEntry {
 }
 
 impl PendingJournalEntry {
-    pub(crate) fn write(mut self) {
+    pub(crate) fn write(&self) {
         // Without the entry, a resumed run does not count the interrupted request as a change.
-        let _ = self.file.write_all(&self.line);
+        let _ = (&self.file).write_all(&self.line);
     }
 }
 

@@ -13,9 +13,6 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-#[doc(hidden)]
-pub use crate::compat::state_files_leftovers::*;
-
 /// The directory for this process's links. It is unset while the process is read-only.
 static REGISTRY_DIRECTORY: OnceLock<Option<PathBuf>> = OnceLock::new();
 static NEXT_ID: AtomicU64 = AtomicU64::new(0);

@@ -7,17 +7,13 @@
 
 use crate::state_files::store;
 use protocol::ledger::TaskOwner;
-use protocol::messages::PendingHandler;
-use protocol::wire::{HandlerOwner, Notification, Notifier};
+use protocol::wire::{HandlerOwner, Notification, Notifier, PendingHandler};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-
-#[doc(hidden)]
-pub use crate::compat::state_files_pending_handlers::*;
 
 /// Up to this size, the file is simply rewritten.
 const SMALL_FILE_BYTES: u64 = 4096;

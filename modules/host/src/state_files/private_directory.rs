@@ -4,9 +4,6 @@ use crate::calls::allows_exec;
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::state_files_private_directory::*;
-
 /// A private temporary directory, removed with its content on drop.
 pub struct PrivateDirectory(PathBuf);
 

@@ -12,8 +12,7 @@
 
 use crate::calls::abstract_socket_address;
 use crate::state_files::store;
-use protocol::messages::{LockResponse, RunIdentity};
-use protocol::wire::OrphanedAgent;
+use protocol::wire::{LockResponse, OrphanedAgent, RunIdentity};
 use rustix::process::Pid;
 use serde::{Deserialize, Serialize};
 use std::io;
@@ -21,11 +20,8 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-#[doc(hidden)]
-pub use crate::compat::state_files_run_lock::*;
-
 /// Seconds without a heartbeat after which a run is considered dead. It sends one every
-/// [`protocol::messages::LOCK_HEARTBEAT_INTERVAL`].
+/// [`protocol::wire::LOCK_HEARTBEAT_INTERVAL`].
 const HEARTBEAT_TIMEOUT_SECS: u64 = 60;
 /// Another user's process can neither record heartbeats in this user's file nor be killed by this
 /// user, so its hold must end by itself in case its connection has silently died.
@@ -119,10 +115,14 @@ pub fn acquire(identity: &RunIdentity) -> LockResponse {
         .map_or(Ok(None), |file| acquire_in(&file, identity, ProcFs(Path::new(PROC_PATH))))
     {
         Ok(Some(LockHolder { identity: holder_identity, running_program: doing, .. })) => {
-            LockResponse { holder: Some(holder_identity), doing, ..LockResponse::default() }
+            LockResponse {
+                holder: Some(holder_identity),
+                running_program: doing,
+                ..LockResponse::default()
+            }
         }
         Ok(None) => LockResponse::default(),
-        Err(why) => LockResponse { trouble: Some(why), ..LockResponse::default() },
+        Err(why) => LockResponse { write_error: Some(why), ..LockResponse::default() },
     }
 }
 
@@ -137,7 +137,7 @@ pub fn release() {
 }
 
 /// Passes this process's hold to the agent `pid`, until the run starts this user's next agent.
-pub(crate) fn lend_to(pid: u32) {
+pub fn lend_to(pid: u32) {
     update_if_exists(|holders| {
         for holder in holders.iter_mut().filter(|holder| holder.pid == std::process::id()) {
             // Without a start time, its socket is used. `/proc` may hide other users' processes.
@@ -182,7 +182,7 @@ pub fn disable_heartbeat_timeout() {
 }
 
 /// Keeps the lock while this process finishes `program` without a controller.
-pub(crate) fn hold_as_orphan(program: &str) {
+pub fn hold_as_orphan(program: &str) {
     update_if_exists(|holders| {
         for holder in holders.iter_mut().filter(|holder| holder.pid == std::process::id()) {
             (holder.last_heartbeat, holder.is_orphaned) = (never_expires(), true);
@@ -192,7 +192,7 @@ pub(crate) fn hold_as_orphan(program: &str) {
 }
 
 /// Returns the agent that holds the lock only to finish a program which may be terminated.
-pub(crate) fn orphaned_holder() -> Option<OrphanedAgent> {
+pub fn orphaned_holder() -> Option<OrphanedAgent> {
     let (processes, mut found) = (ProcFs(Path::new(PROC_PATH)), None);
     update_if_exists(|holders| {
         let is_uninterruptible =

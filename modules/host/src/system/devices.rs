@@ -13,9 +13,6 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::system_devices::*;
-
 /// The overlay's kind for the signatures that a plan expects on devices.
 const KIND: &str = "device";
 /// libblkid's names for partition table signatures.
@@ -472,6 +469,7 @@ fn is_swap(metadata: &fs::Metadata) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ModuleRun;
     use crate::test_support::TestHost;
 
     #[test]
@@ -507,7 +505,7 @@ mod tests {
     #[test]
     fn planned_devices() {
         let mut harness = TestHost::new();
-        harness.host.begin_module_run(false, Vec::new());
+        harness.host.begin_module_run(ModuleRun::default());
         harness.host.set_planned_state("logical volume", "data/my-home size", Value::from(1_i64));
         harness.host.set_planned_state("partition", "/dev/nvme0n1 2 state", Value::str("present"));
         harness.host.set_planned_state("partition", "/dev/sdb 1 state", Value::Null);

@@ -2,6 +2,7 @@
 
 use crate::{Command, Host, Output};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
@@ -21,7 +22,7 @@ impl Host {
         }
         if record {
             self.record_change(
-                Change::new(Action::Update, KIND, name).field("value", before, value),
+                Change::new(Action::Update, Kind::Hostname, name).field("value", before, value),
             );
         }
         if !self.is_live() {
@@ -37,13 +38,15 @@ impl Host {
 
     /// Sets the kernel's hostname if it differs.
     pub fn converge_hostname(&mut self, name: &str) -> Result<(), ModuleError> {
-        const KIND: &str = "hostname";
+        const KIND: &str = Kind::Hostname.name();
         let kernel = || rustix::system::uname().nodename().to_string_lossy().into_owned();
         let current = self.planned_state(KIND, "").map_or_else(kernel, |v| v.to_string());
         if current == name {
             return Ok(());
         }
-        self.record_change(Change::new(Action::Update, KIND, name).field("name", current, name));
+        self.record_change(
+            Change::new(Action::Update, Kind::Hostname, name).field("name", current, name),
+        );
         if !self.is_live() {
             self.overlay().set_state(KIND, "", Value::str(name));
             return Ok(());

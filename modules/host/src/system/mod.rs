@@ -9,3 +9,4 @@ mod mount_records;
 pub mod mount_table;
 pub mod mounts;
 pub mod settings;
+pub use mount_options::warn_about_undeclared_restrictions;

@@ -81,7 +81,6 @@ impl Mounts<'_> {
     }
 
     /// Warns if mounting `line` hides files that are in its mount point. Call it before mounting.
-    #[doc(hidden)]
     pub fn warn_about_hidden_files(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
         let path = Path::new(&line.path);
         // An overlay usually has the mount point as one of its layers.

@@ -7,7 +7,6 @@ use std::path::Path;
 
 impl Mounts<'_> {
     /// Returns true if something is mounted at the line's path, or fstab has a line for it.
-    #[doc(hidden)]
     pub fn exists(&mut self, line: &FstabEntry, fstab: &Path) -> Result<bool, ModuleError> {
         if self.active_mount_at(Path::new(&line.path))?.is_some() {
             return Ok(true);
@@ -20,7 +19,6 @@ impl Mounts<'_> {
     }
 
     /// Declares a mount, with whether it existed before the task and exists after it.
-    #[doc(hidden)]
     pub fn declare(&mut self, line: &FstabEntry, existed: bool, exists: bool) {
         self.host.declare_resource(KIND, &*line.path, !exists);
         self.host.track_existence(KIND, &line.path, existed);

@@ -7,9 +7,6 @@ use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::system_mount_table::*;
-
 /// One line of `/proc/self/mountinfo`; see proc_pid_mountinfo(5).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MountPoint {

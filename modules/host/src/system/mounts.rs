@@ -5,19 +5,16 @@ use super::mount_options;
 use super::mount_table::{is_mounted_elsewhere, mount_points};
 use crate::files::edit::lines;
 use crate::files::edit::lines::Lines;
-use crate::files::encoding;
-use crate::files::{Content, DesiredPath, Entry, FileKind};
+use crate::files::{Content, DesiredPath, Entry, FileKind, encoding};
 use crate::overlay::AssumedAttributes;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::system_mounts::*;
-
-pub(crate) const KIND: &str = "mount";
+pub(crate) const KIND: &str = Kind::Mount.name();
 /// File systems whose files are lost when they are unmounted.
 pub(crate) const MEMORY_FS_TYPES: [&str; 2] = ["tmpfs", "ramfs"];
 
@@ -35,7 +32,7 @@ impl Host {
 
 /// One mounted file system.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ActiveMount {
+pub(crate) struct ActiveMount {
     /// The mount point.
     pub path: String,
     /// The source, such as a device or `host:/export`.
@@ -133,7 +130,7 @@ fn escape(text: &str) -> String {
 }
 
 /// Parses `/proc/self/mountinfo`.
-pub fn parse_mountinfo(text: &str) -> Vec<ActiveMount> {
+pub(crate) fn parse_mountinfo(text: &str) -> Vec<ActiveMount> {
     let mounted = |line: &str| {
         let (before, after) = line.split_once(" - ")?;
         let before: Vec<&str> = before.split(' ').collect();
@@ -191,7 +188,10 @@ fn edit_fstab(
 
 impl Mounts<'_> {
     /// Returns the current or planned mount at a path; the topmost one if there are several.
-    pub fn active_mount_at(&mut self, path: &Path) -> Result<Option<ActiveMount>, ModuleError> {
+    pub(crate) fn active_mount_at(
+        &mut self,
+        path: &Path,
+    ) -> Result<Option<ActiveMount>, ModuleError> {
         let name = path.to_string_lossy().into_owned();
         if let Some(state) = self.host.planned_state(KIND, &name) {
             let text = |key: &str| state.get(key).map(Value::to_string).unwrap_or_default();
@@ -305,7 +305,7 @@ impl Mounts<'_> {
                 &DesiredPath { entry: Some(Entry::Directory), ..DesiredPath::default() },
             )?;
         }
-        let mut change = Change::new(Action::Update, KIND, &*line.path);
+        let mut change = Change::new(Action::Update, Kind::Mount, &*line.path);
         if !is_other_source {
             let (before, after) =
                 if current.is_some() { ("mounted", "remounted") } else { ("unmounted", "mounted") };
@@ -432,7 +432,7 @@ impl Mounts<'_> {
         let missing = missing.join(",");
         // A drift check ignores mere events, so it gets the declared state instead of the action.
         let after = if self.host.is_drift_check() { "mounted" } else { "remounted" };
-        self.host.record_change(Change::new(Action::Update, KIND, &*line.path).field(
+        self.host.record_change(Change::new(Action::Update, Kind::Mount, &*line.path).field(
             "state",
             format!("mounted without {missing}"),
             after,
@@ -484,7 +484,7 @@ impl Mounts<'_> {
                 Failure::new(format!("cannot remount {}: nothing is mounted there", line.path));
             return Err(failure.hint("`state: mounted` mounts it").into());
         }
-        self.host.record_change(Change::new(Action::Update, KIND, &*line.path).field(
+        self.host.record_change(Change::new(Action::Update, Kind::Mount, &*line.path).field(
             "state",
             "mounted",
             "remounted",
@@ -507,7 +507,7 @@ impl Mounts<'_> {
         if self.active_mount_at(Path::new(&line.path))?.is_none()
             && self.find_fstab_entry(fstab, line)?.is_some()
         {
-            self.host.record_change(Change::new(Action::Delete, KIND, &*line.path));
+            self.host.record_change(Change::new(Action::Delete, Kind::Mount, &*line.path));
         }
         // Unmount first, so that a busy file system keeps its line.
         self.unmount_as(line, Action::Delete)?;
@@ -520,7 +520,7 @@ impl Mounts<'_> {
             return Ok(());
         }
         self.require_no_submounts(path)?;
-        self.host.record_change(Change::new(action, KIND, &*line.path).field(
+        self.host.record_change(Change::new(action, Kind::Mount, &*line.path).field(
             "state",
             "mounted",
             "unmounted",
@@ -590,7 +590,7 @@ impl Mounts<'_> {
         let resolved = self.host.files().resolve_symlinks(path)?;
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(&resolved) {
             let by = cause;
-            node.supposed = Some(AssumedAttributes { by, mode: true, owner: true, group: true });
+            node.assumed = Some(AssumedAttributes { by, mode: true, owner: true, group: true });
         }
         Ok(())
     }

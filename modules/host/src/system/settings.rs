@@ -9,9 +9,6 @@ use protocol::value::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::system_settings::*;
-
 /// Identifies a setting, as shown in changes.
 #[derive(Debug, Clone, Copy)]
 pub struct Setting<'a> {
@@ -56,7 +53,6 @@ impl Host {
 
     /// Like `read_setting`, but ignores the value that this plan has set. See
     /// [`Host::converge_simulated_setting`].
-    #[doc(hidden)]
     pub fn read_simulated_setting(
         &mut self,
         setting: Setting<'_>,
@@ -106,7 +102,6 @@ impl Host {
 
     /// Like `converge_setting`, for a setting that changes to other resources may affect. In a plan,
     /// `observe` must read a simulation of all those changes, which the caller keeps up to date.
-    #[doc(hidden)]
     pub fn converge_simulated_setting(
         &mut self,
         setting: Setting<'_>,
@@ -271,6 +266,7 @@ impl Host {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ModuleRun;
     use crate::test_support::TestHost;
 
     #[test]
@@ -279,7 +275,7 @@ mod tests {
         let setting = Setting { kind: "thing", name: "x", field: "state" };
         let observe = |_: &mut Host| Ok(Value::str("off"));
         let none = |_: &Value| Vec::new();
-        harness.host.begin_module_run(false, Vec::new());
+        harness.host.begin_module_run(ModuleRun::default());
         assert!(
             harness
                 .host
@@ -294,7 +290,7 @@ mod tests {
                 .expect("planned")
                 .differed
         );
-        harness.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         let Err(ModuleError::Failed(failure)) =
             harness.host.converge_setting(setting, &Value::str("on"), observe, none)
         else {

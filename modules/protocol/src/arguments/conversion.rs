@@ -13,7 +13,11 @@ use std::path::PathBuf;
 fn type_mismatch(kind: &str, value: &Value) -> String {
     let display_value = match value {
         Value::Str(s) if s.len() <= 60 => format!("{s:?}"),
-        Value::Int(_) | Value::Float(_) | Value::Bool(_) => value.to_string(),
+        Value::Int(_)
+        | Value::BigInt(_)
+        | Value::Float(_)
+        | Value::Bool(_)
+        | Value::Temporal(_) => value.to_string(),
         v => format!("a {}", v.type_name()),
     };
     format!("must be a {kind}, not {display_value}")
@@ -25,7 +29,11 @@ impl FromValue for String {
     fn from_value(value: &Value) -> Result<Self, String> {
         match value.reveal() {
             Value::Str(s) => Ok(s.to_string()),
-            Value::Int(_) | Value::Float(_) | Value::Bool(_) => Ok(value.reveal().to_string()),
+            Value::Int(_)
+            | Value::BigInt(_)
+            | Value::Float(_)
+            | Value::Bool(_)
+            | Value::Temporal(_) => Ok(value.reveal().to_string()),
             // Ansible also converts containers to strings, and its users expect Python's format.
             v @ (Value::List(_) | Value::Map(_)) => Ok(v.to_string()),
             v => Err(type_mismatch("string", v)),
@@ -228,6 +236,7 @@ impl FromValue for f64 {
         match v {
             Value::Float(f) => Some(*f),
             Value::Int(i) => Some(*i as f64),
+            Value::BigInt(digits) => digits.parse().ok(),
             Value::Str(s) => s.trim().parse().ok(),
             _ => None,
         }

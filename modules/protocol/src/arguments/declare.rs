@@ -31,23 +31,20 @@
 /// A first line such as `@no_leading_dash ["name"];` lists the arguments whose values are passed to
 /// programs, and so must not begin with a dash. A line such as `@paths [src];` then lists the
 /// string fields in which `~` and `$NAME` expand, as they do in a `PathBuf`.
-///
-/// `#[added_after = "VERSION"]` below an argument's description marks it as missing from a released
-/// struct. A declaration whose very first line is `@released;` leaves such arguments out.
 #[macro_export]
 macro_rules! arguments {
     (@default) => { None };
     (@default $default:expr) => { Some($default) };
     (@text) => { None::<&'static str> };
     (@text $default:expr) => { Some::<&'static str>(stringify!($default)) };
-    (@support) => { $crate::arguments::unstable::Support::Implemented };
-    (@support $support:ident) => { $crate::arguments::unstable::Support::$support };
+    (@support) => { $crate::arguments::Support::Implemented };
+    (@support $support:ident) => { $crate::arguments::Support::$support };
     (@name $field:ident) => { stringify!($field) };
     (@name $field:ident $rename:literal) => { $rename };
     (@declared $(
-        $(#[doc = $doc:literal])* $(#[cfg($cfg:meta)])? $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? $(=> $support:ident)?
+        $(#[doc = $doc:literal])* $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? $(=> $support:ident)?
     ),* $(,)?) => {
-        &[$( $(#[cfg($cfg)])? $crate::arguments::Argument {
+        &[$( $crate::arguments::Argument {
             name: $crate::arguments!(@name $field $($rename)?),
             aliases: &[$($($alias),*)?],
             kind: $crate::arguments!(@support $($support)?).attach_to(<$ty as $crate::arguments::FromValue>::KIND $(.with_options({
@@ -60,51 +57,34 @@ macro_rules! arguments {
             doc: $crate::arguments::doc_unless_agent(concat!($($doc, "\n",)*)),
         } ),*]
     };
-    ($(#[$meta:meta])* $vis:vis struct $name:ident { @released; $($body:tt)* }) => {
-        $crate::arguments!(@select [any()] $(#[$meta])* $vis struct $name { $($body)* });
-    };
-    ($(#[$meta:meta])* $vis:vis struct $name:ident { $($body:tt)* }) => {
-        $crate::arguments!(@select [all()] $(#[$meta])* $vis struct $name { $($body)* });
-    };
-    // Turns each `added_after` into a `cfg`. Filtering the fields one by one would exceed the
-    // recursion limit for the largest modules.
     (
-        @select [$has_added:meta]
         $(#[$meta:meta])*
         $vis:vis struct $name:ident {
             $(@no_leading_dash [$($guarded:literal),* $(,)?];)?
             $(@paths [$($path:ident),+];)?
-            $( $(#[doc = $doc:literal])* $(#[added_after = $version:literal])? $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? $(=> $support:ident)? ),* $(,)?
+            $( $(#[doc = $doc:literal])* $field:ident $(as $rename:literal)? $([$($alias:literal),* $(,)?])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? $(=> $support:ident)? ),* $(,)?
         }
-    ) => {
-        $crate::arguments!(@define [$(#[$meta])*] $vis $name [$($($guarded),*)?] [$($($path),+)?] $(
-            $(#[doc = $doc])* $(#[cfg($has_added)] $version)? $field $(as $rename)? $([$($alias),*])? : $ty $({ $($option)* })? $(= $default)? $(=> $support)?
-        ),*);
-    };
-    (
-        @define [$(#[$meta:meta])*] $vis:vis $name:ident [$($guarded:literal),*] [$($($path:ident),+)?]
-        $( $(#[doc = $doc:literal])* $(#[cfg($cfg:meta)] $version:literal)? $field:ident $(as $rename:literal)? $([$($alias:literal),*])? : $ty:ty $({ $($option:tt)* })? $(= $default:expr)? $(=> $support:ident)? ),*
     ) => {
         $(#[$meta])*
         #[derive(Debug, Clone)]
         #[doc = "The arguments of a task."]
-        $vis struct $name { $( $(#[doc = $doc])* $(#[cfg($cfg)])? pub $field: $ty ),* }
+        $vis struct $name { $( $(#[doc = $doc])* pub $field: $ty ),* }
 
         impl $name {
             const DECLARED: &'static [$crate::arguments::Argument] = $crate::arguments!(@declared $(
-                $(#[doc = $doc])* $(#[cfg($cfg)])? $field $(as $rename)? $([$($alias),*])? : $ty $({ $($option)* })? $(= $default)? $(=> $support)?
+                $(#[doc = $doc])* $field $(as $rename)? $([$($alias),*])? : $ty $({ $($option)* })? $(= $default)? $(=> $support)?
             ),*);
         }
 
         impl $crate::arguments::Arguments for $name {
-            const NO_LEADING_DASH: &'static [&'static str] = &[$($guarded),*];
+            const NO_LEADING_DASH: &'static [&'static str] = &[$($($guarded),*)?];
             fn declared() -> &'static [$crate::arguments::Argument] {
                 Self::DECLARED
             }
             fn parse(module: &str, given: &$crate::value::Map) -> Result<Self, $crate::arguments::ArgumentError> {
                 let mut reading = $crate::arguments::ArgumentParser::of(module, given, <Self as $crate::arguments::Arguments>::declared());
-                let args = Self { $( $(#[cfg($cfg)])? $field: reading.next::<$ty>($crate::arguments!(@default $(|| -> $ty { $default })?)) ),* };
-                $( let mut args = args; $( $crate::arguments::unstable::ExpandPaths::expand_paths(&mut args.$path); )+ )?
+                let args = Self { $( $field: reading.next::<$ty>($crate::arguments!(@default $(|| -> $ty { $default })?)) ),* };
+                $( let mut args = args; $( $crate::arguments::ExpandPaths::expand_paths(&mut args.$path); )+ )?
                 reading.finish(args)
             }
         }

@@ -21,7 +21,7 @@ pub(super) fn reject_unknown(
 }
 
 /// Returns the error for the first undeclared suboption under `path`, with Ansible's wording in
-/// `familiar`.
+/// `ansible_message`.
 fn find_unknown_option(
     module: &str,
     path: &str,
@@ -64,7 +64,7 @@ fn find_unknown_option(
         argument: None,
         message: format!("argument `{path}` of `{module}` has no option `{key}`"),
         hint: Some(hint),
-        familiar: Some(format!(
+        ansible_message: Some(format!(
             "Unsupported parameters for ({module}) module: {path}.{key}. Supported parameters include: {supported}."
         )),
     })

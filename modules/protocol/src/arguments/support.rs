@@ -22,7 +22,7 @@ impl Support {
         argument.kind.support
     }
 
-    /// Records this in an argument's type, because the released `Argument` cannot gain a field.
+    /// Records this in an argument's type.
     pub const fn attach_to(self, kind: ArgumentType) -> ArgumentType {
         ArgumentType { support: self, ..kind }
     }

@@ -1,14 +1,14 @@
 //! What a [`Change`] that a module reports means for a run.
 
 use super::format1::{is_described_edit, may_be_same_text};
-use super::kind::Kind;
 use crate::change::{Action, Change, Field, ResourcePattern};
+use crate::kind::ARGUMENTS_FIELD;
+use crate::kind::Kind;
 use crate::value::Value;
 use std::path::Path;
 
 impl Change {
     /// Returns the kind of the resource.
-    #[doc(hidden)]
     pub fn resource_kind(&self) -> Kind {
         Kind::of_change(self.action, &self.kind, self.fields.iter().map(|field| &*field.name))
     }
@@ -31,14 +31,13 @@ impl Change {
 
     /// Returns true if the plan only describes in words an edit of a file whose content it does not
     /// know, so the edit may match nothing.
-    pub fn edit_may_match_nothing(&self) -> bool {
+    pub(crate) fn edit_may_match_nothing(&self) -> bool {
         self.brought_by.is_none()
             && !self.fields.is_empty()
             && self.fields.iter().all(is_described_edit)
     }
 
     /// Returns true if the host may be in the planned state already, so that no handler may run.
-    #[doc(hidden)]
     pub fn may_change_nothing(&self) -> bool {
         let may_be_same = |field: &Field| {
             let texts = field.before.reveal().as_str().zip(field.after.reveal().as_str());
@@ -97,6 +96,22 @@ impl ResourcePattern {
     }
 }
 
+impl Kind {
+    /// Reads the kind of a change that has only the name of its kind. The name does not suffice, because a user's
+    /// module may be called `database` too.
+    pub fn of_change<'f>(
+        action: Action,
+        name: &str,
+        mut field_names: impl Iterator<Item = &'f str>,
+    ) -> Kind {
+        if action == Action::Update && field_names.any(|field| field == ARGUMENTS_FIELD) {
+            Kind::External
+        } else {
+            Kind::of(name)
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -107,25 +122,29 @@ mod tests {
         let motd = ResourcePattern { kind: "file".into(), name: "/srv/app/conf".into() };
         assert!(motd.matches_change_or_parent(&Change::new(
             Action::Create,
-            "directory",
+            Kind::Directory,
             "/srv/app"
         )));
         assert!(!motd.matches_change_or_parent(&Change::new(
             Action::Update,
-            "directory",
+            Kind::Directory,
             "/srv/app"
         )));
     }
 
     #[test]
     fn events_are_not_persistent() {
-        let restart =
-            Change::new(Action::Update, "unit", "x.service").field("state", "active", "restarted");
-        let start =
-            Change::new(Action::Update, "unit", "x.service").field("state", "inactive", "started");
-        let stop =
-            Change::new(Action::Update, "unit", "x.service").field("state", "active", "stopped");
-        let enable = Change::new(Action::Update, "unit", "x.service").field("enabled", false, true);
+        let restart = Change::new(Action::Update, Kind::Unit, "x.service").field(
+            "state",
+            "active",
+            "restarted",
+        );
+        let start = Change::new(Action::Update, Kind::Unit, "x.service")
+            .field("state", "inactive", "started");
+        let stop = Change::new(Action::Update, Kind::Unit, "x.service")
+            .field("state", "active", "stopped");
+        let enable =
+            Change::new(Action::Update, Kind::Unit, "x.service").field("enabled", false, true);
         assert!(
             restart.starts_service()
                 && start.starts_service()
@@ -135,7 +154,7 @@ mod tests {
         assert!(
             !restart.is_persistent()
                 && start.is_persistent()
-                && !Change::new(Action::Run, "command", "true").is_persistent()
+                && !Change::new(Action::Run, Kind::Command, "true").is_persistent()
         );
         let [fetch, write] =
             [PACKAGE_LISTS, "file"].map(|kind| Change::new(Action::Update, kind, "/x"));

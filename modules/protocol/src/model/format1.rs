@@ -1,14 +1,14 @@
-//! Planned values in their released form, as module arguments, `Change`, JSON output and version 1
+//! Planned values in their text form, as module arguments, `Change`, JSON output and version 1
 //! of the saved plan hold them.
 //!
 //! That form cannot change, and has only JSON values. A gap, a minimum version or a described edit
 //! is therefore written into a string. This file reads those strings, so that no other code has to.
 
-use super::kind::Kind;
 use super::partial::{Hunk, KnownPart, hunks};
 use super::planned::{Fingerprint, PlannedValue};
 use super::text::{Gap, Text};
 use crate::change::{Field, OR_NEWER_SUFFIX, PartialContent};
+use crate::kind::Kind;
 use crate::value::{UNKNOWN_PLACEHOLDER, Value};
 
 const GAPS: [Gap; 3] = [Gap::Unknown, Gap::Secret, Gap::Withheld];
@@ -62,7 +62,7 @@ pub fn minimum_version<'v>(kind: Kind, attribute: &str, after: &'v Value) -> Opt
 }
 
 /// Returns true if an attribute describes an edit in words. Lines of content end with a newline.
-pub fn is_described_edit(field: &Field) -> bool {
+pub(crate) fn is_described_edit(field: &Field) -> bool {
     field.partial == Some(PartialContent::Lines)
         && matches!(field.after.disclosed(), Value::Str(text) if !text.ends_with('\n'))
 }
@@ -109,7 +109,7 @@ pub fn read_known_part(partial: PartialContent, after: &Value, diff: Option<&str
 }
 
 impl PlannedValue {
-    /// Returns the value in its released form, which is also the form that is displayed.
+    /// Returns the value in its text form, which is also the form that is displayed.
     pub fn to_value(&self) -> Value {
         match self {
             PlannedValue::Known { value, .. } => value.clone(),

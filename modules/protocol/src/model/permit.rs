@@ -3,10 +3,11 @@
 //! [`check`] is the only such decision. The check before an apply, the controller and the agent all
 //! call it, and differ only in which planned changes they have.
 
-use super::kind::Kind;
 use super::planned::{Attribute, Certainty, PlannedValue, ResourceChange};
 use super::version::is_older;
-use crate::change::{Action, DIRECTORY_CONTENTS_FIELD};
+use crate::change::Action;
+use crate::kind::DIRECTORY_CONTENTS_FIELD;
+use crate::kind::Kind;
 use std::path::Path;
 
 /// How an actual change relates to a planned one.
@@ -73,11 +74,7 @@ pub fn check<'a>(planned: &'a ResourceChange, actual: &'a ResourceChange) -> Ver
     }
     let mismatch = |attribute: &'a Attribute| {
         let reason = match planned.attribute(&attribute.name) {
-            Some(expected)
-                if !planned.has_unbounded_versions && is_below_minimum(expected, attribute) =>
-            {
-                Reason::NewValue(expected)
-            }
+            Some(expected) if is_below_minimum(expected, attribute) => Reason::NewValue(expected),
             Some(expected) => compare_attribute(actual.resource.kind(), expected, attribute)?,
             // Plans of earlier releases show no argument, but have the fingerprint of all of them.
             None if actual.resource.kind() == Kind::Module => return None,
@@ -142,7 +139,7 @@ fn is_side_effect(planned: &ResourceChange, actual: &ResourceChange) -> bool {
     let installs_dependency = || {
         planned.has_open_version()
             && actual.installs_package()
-            && (actual.action == Action::Create || planned.has_unbounded_versions)
+            && actual.action == Action::Create
             && planned.resource.name != actual.resource.name
     };
     // The changes of an unpredictable task are still checked when it records them.

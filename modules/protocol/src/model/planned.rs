@@ -1,10 +1,10 @@
 //! A change as a plan knows it: completely, in part, or only by its fingerprints.
 
-use super::kind::Kind;
 use super::partial::KnownPart;
 use super::resource::ResourceId;
 use super::text::Text;
 use crate::change::Action;
+use crate::kind::Kind;
 use crate::value::Value;
 use serde::{Deserialize, Serialize};
 
@@ -116,9 +116,6 @@ pub struct ResourceChange {
     pub attributes: Vec<Attribute>,
     /// How much of the resource's state the plan could determine.
     pub certainty: Certainty,
-    /// True if an open version permits any version, and any upgrade of another package, as it does
-    /// in the plans of earlier releases.
-    pub has_unbounded_versions: bool,
 }
 
 /// How much a plan knows about a resource before a change.
@@ -135,14 +132,7 @@ pub enum Certainty {
 impl ResourceChange {
     /// Creates a change without attributes.
     pub fn new(action: Action, resource: ResourceId, certainty: Certainty) -> ResourceChange {
-        ResourceChange {
-            action,
-            resource,
-            name_pattern: None,
-            attributes: Vec::new(),
-            certainty,
-            has_unbounded_versions: false,
-        }
+        ResourceChange { action, resource, name_pattern: None, attributes: Vec::new(), certainty }
     }
 
     /// Returns the attribute with this name.

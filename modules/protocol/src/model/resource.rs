@@ -2,9 +2,9 @@
 
 pub mod naming;
 
-use super::kind::{Kind, NamedKind};
 use crate::byte_text::{decode_lossless, to_raw_bytes};
 use crate::change::Change;
+use crate::kind::{Kind, NamedKind};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::ffi::OsString;
@@ -41,7 +41,6 @@ pub struct Part {
 /// How a part is recognised.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum FilePartKind {
     /// The given number of consecutive lines, by their text.
     Lines(usize),
@@ -154,7 +153,7 @@ impl ResourceId {
 
     /// Returns the resource's kind.
     pub fn kind(&self) -> Kind {
-        self.kind.kind
+        self.kind.get()
     }
 
     /// Returns the name of the kind, as a plan shows it.

@@ -153,7 +153,6 @@ fn fingerprints_only(change: &ResourceChange) -> Option<ResourceChange> {
     };
     Some(ResourceChange {
         attributes: change.attributes.iter().map(attribute).collect::<Option<_>>()?,
-        has_unbounded_versions: change.has_unbounded_versions,
         ..ResourceChange::new(change.action, change.resource.clone(), change.certainty)
     })
 }

@@ -62,14 +62,12 @@ impl Text {
     }
 
     /// Appends a gap for the unknown value of a template expression.
-    #[doc(hidden)]
     pub fn push_expression(&mut self, expression: String) {
         self.expressions.push((self.rest.len(), expression));
         self.push_gap(Gap::Unknown);
     }
 
     /// Returns the text with expressions in place of their gaps, or `None` if it has none.
-    #[doc(hidden)]
     pub fn with_expressions(&self) -> Option<String> {
         let mut expressions = self.expressions.iter().peekable();
         expressions.peek()?;

@@ -1,6 +1,8 @@
-//! Parses JSON with integers beyond 64 bits, such as those in keys and certificates.
+//! Reads and writes JSON with integers beyond 64 bits, such as those in keys and certificates.
 
 use super::Value;
+use serde::{Serialize, Serializer};
+use serde_json::value::RawValue;
 use std::borrow::Cow;
 
 /// Parses JSON text. Integers beyond 64 bits become strings of their digits.
@@ -9,6 +11,36 @@ use std::borrow::Cow;
 /// The text is not valid JSON.
 pub fn parse_json_lossless(text: &str) -> Result<serde_json::Value, serde_json::Error> {
     serde_json::from_str(&quote_big_integers(text, ""))
+}
+
+/// Serialises a value like [`Value::to_json`], but with integers of any size. Only for `serde_json`'s writers.
+struct ExactJson<'a>(&'a Value);
+
+impl Serialize for ExactJson<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.0 {
+            Value::BigInt(digits) => RawValue::from_string(digits.to_string())
+                .map_err(serde::ser::Error::custom)?
+                .serialize(serializer),
+            Value::List(items) => serializer.collect_seq(items.iter().map(ExactJson)),
+            Value::Map(map) => serializer
+                .collect_map(map.iter().map(|(key, item)| (key.to_string(), ExactJson(item)))),
+            other => other.to_json().serialize(serializer),
+        }
+    }
+}
+
+impl Value {
+    /// Returns the value for a JSON writer. Unlike with [`Value::to_json`], integers of any size stay numbers.
+    pub fn exact_json(&self) -> impl Serialize {
+        ExactJson(self)
+    }
+
+    /// Returns [`Value::exact_json`] as compact text.
+    pub fn to_json_text(&self) -> String {
+        // Every key is a string, and writing to memory cannot fail.
+        serde_json::to_string(&ExactJson(self)).unwrap_or_default()
+    }
 }
 
 /// Prefixes the digits of a big integer while it passes through the JSON parser as a string.

@@ -9,6 +9,7 @@ impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Value::Str(s) => f.write_str(s),
+            Value::Temporal(temporal) => f.write_str(&temporal.text),
             v => v.repr(f),
         }
     }
@@ -47,14 +48,13 @@ impl Value {
     /// Returns the Python type name. Unknown and secret values are reported as `str`.
     pub fn python_type(&self) -> &'static str {
         match self {
-            big if big.as_big_integer().is_some() => "int",
             Value::Null => "NoneType",
             Value::Bool(_) => "bool",
-            Value::Int(_) => "int",
+            Value::Int(_) | Value::BigInt(_) => "int",
             Value::Float(_) => "float",
             Value::List(_) => "list",
             Value::Map(_) => "dict",
-            Value::Str(_) | Value::Unknown(_) | Value::Secret(_) => "str",
+            Value::Str(_) | Value::Temporal(_) | Value::Unknown(_) | Value::Secret(_) => "str",
         }
     }
 
@@ -64,7 +64,8 @@ impl Value {
             Value::Bool(b) => f.write_str(if *b { "True" } else { "False" }),
             Value::Int(i) => write!(f, "{i}"),
             Value::Float(x) => f.write_str(&python_float(*x)),
-            Value::Str(digits) if self.as_big_integer().is_some() => f.write_str(digits),
+            Value::BigInt(digits) => f.write_str(digits),
+            Value::Temporal(temporal) => f.write_str(&python_quoted(&temporal.text)),
             Value::Str(s) => f.write_str(&python_quoted(s)),
             Value::List(l) => {
                 f.write_str("[")?;

@@ -23,12 +23,14 @@ impl Serialize for Value {
             Value::Bool(b) => s.serialize_bool(*b),
             Value::Int(i) => s.serialize_i64(*i),
             Value::Float(f) => s.serialize_f64(*f),
-            Value::Str(digits) if !s.is_human_readable() && self.as_big_integer().is_some() => {
+            Value::BigInt(digits) if s.is_human_readable() => s.serialize_str(digits),
+            Value::BigInt(digits) => {
                 let mut map = s.serialize_map(Some(1))?;
                 map.serialize_entry(INTEGER_KEY, digits.as_ref())?;
                 map.end()
             }
             Value::Str(t) => s.serialize_str(t),
+            Value::Temporal(temporal) => s.serialize_str(&temporal.text),
             Value::List(l) => {
                 let mut seq = s.serialize_seq(Some(l.len()))?;
                 for v in l.iter() {

@@ -1,10 +1,9 @@
 //! Converts messages to frames and back.
 //!
-//! The functions in [`crate::messages`] are generic, so each crate that calls them compiles the
+//! The functions in [`frames`] are generic, so each crate that calls them compiles the
 //! serialisation of every message again. These are not generic, and must not be inlined.
 
-use super::{FromAgent, ToAgent};
-use crate::messages;
+use super::{FromAgent, ToAgent, frames};
 use std::io::{self, Read};
 
 impl ToAgent {
@@ -15,13 +14,13 @@ impl ToAgent {
             ToAgent::Blob { data, .. } => data.len(),
             _ => 0,
         };
-        messages::encode_with_capacity(self, content_bytes)
+        frames::encode_with_capacity(self, content_bytes)
     }
 
     /// Reads one frame; `None` at the end of the stream.
     #[inline(never)]
     pub fn read_frame(mut reader: &mut dyn Read) -> io::Result<Option<ToAgent>> {
-        messages::read_frame(&mut reader)
+        frames::read_frame(&mut reader)
     }
 }
 
@@ -29,12 +28,12 @@ impl FromAgent {
     /// Encodes the message as a frame, including its length prefix.
     #[inline(never)]
     pub fn to_frame(&self) -> io::Result<Vec<u8>> {
-        messages::encode(self)
+        frames::encode(self)
     }
 
     /// Decodes a message from a frame's payload.
     #[inline(never)]
     pub fn from_payload(payload: &[u8]) -> io::Result<FromAgent> {
-        messages::decode(payload)
+        frames::decode(payload)
     }
 }

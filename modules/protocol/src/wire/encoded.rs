@@ -1,6 +1,6 @@
 //! Parts of messages whose types this crate cannot name.
 
-use crate::messages::bytes;
+use crate::wire::bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

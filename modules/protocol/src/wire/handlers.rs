@@ -1,7 +1,6 @@
 //! The messages about pending handlers. Hosts also store `Notification` in `handlers.json`, so its
 //! fields must remain readable.
 
-use crate::messages::PendingHandler;
 use serde::{Deserialize, Serialize};
 
 /// A query about the pending handlers of the agent's user.
@@ -53,4 +52,19 @@ pub struct Notification {
     /// Its owner; `None` in files of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<HandlerOwner>,
+}
+
+/// A handler that was notified for a host of a play.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct PendingHandler {
+    /// The host, by its name in the inventory.
+    pub host: String,
+    /// The play's name.
+    pub play: String,
+    /// The name or topic that was notified.
+    pub handler: String,
+    /// The run whose journal records the notification, so that resuming that run notifies the
+    /// handler again. If there is none, this is not the ID of any run.
+    #[serde(default)]
+    pub run: String,
 }

@@ -1,11 +1,8 @@
 //! The controller's request to run a module, or another operation on a host.
 
-use super::{Encoded, HandlerOwner, LiveOutput, Notifier};
+use super::{Encoded, HandlerOwner, LiveOutput, Notifier, PendingHandler, bytes};
 use crate::change::{Change, ResourcePattern};
-use crate::ledger::{Task, TaskMetadata};
-use crate::messages::{
-    JournalStep, PendingHandler, QueuePosition, ReviewedPackages, RollbackTimer, UndoRequest,
-};
+use crate::ledger::TaskMetadata;
 use crate::model::task_permit::TaskPermit;
 use crate::model::text::Text;
 use crate::protection::Protection;
@@ -49,9 +46,6 @@ pub struct Request {
     /// What the request must not destroy, whatever its permission.
     #[serde(default, skip_serializing_if = "Protection::is_empty")]
     pub protection: Protection,
-    /// The reviewed package changes of a released request. Only library callers set it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reviewed_packages: Option<ReviewedPackages>,
     /// The short name of the module to run, or to which the operation's changes are attributed.
     pub module: String,
     /// The module's arguments, rendered, without secret marks.
@@ -158,6 +152,10 @@ pub struct Notifications {
     /// The owner to store with those handlers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<Box<HandlerOwner>>,
+    /// True if the handlers were recorded when the job of this request started. They may have run
+    /// since, so the job must not record them again.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub are_recorded: bool,
 }
 
 /// What a host must not store or show of a task.
@@ -199,7 +197,7 @@ pub struct Planning {
     /// True if a plan lists each recursive change as one change.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub summarises_trees: bool,
-    /// True if the completion also has the answer to [`Inspection::PresentChanges`].
+    /// True if the response also has the answer to [`Inspection::PresentChanges`].
     #[serde(default, skip_serializing_if = "Not::not")]
     pub reports_present_changes: bool,
 }
@@ -221,16 +219,33 @@ pub struct LockoutProtection {
 pub enum Operation {
     /// Runs the request's module.
     RunModule,
+    /// Runs the request's module in a detached process, and responds as soon as that has started.
+    StartJob(JobSettings),
     /// Answers a question, and leaves the host, its records and its plan as they are.
     Inspect(Inspection),
     /// Reads or updates the ledger or the undo data.
     QueryLedger(LedgerQuery),
     /// Only looks up or records the request's journal step, whose work happens elsewhere.
     JournalOnly,
-    /// Introduces drift in the resources of a recorded task, to test whether the task repairs it.
-    InjectDrift(Box<Task>),
-    /// Removes the resources of a task of ledger version 1. Only library callers send it.
-    PruneTask(Box<UndoRequest>),
+    /// Introduces drift in the resources of a recorded task, to test whether the task repairs it. The
+    /// request has the task's module and arguments.
+    InjectDrift {
+        /// The names of the resources that the task has created, in order.
+        created: Vec<String>,
+    },
+}
+
+/// How the module of an `async` task runs.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct JobSettings {
+    /// The job ID, which is also the name of its results file.
+    pub id: String,
+    /// The directory of that file. It may start with `~`.
+    pub directory: String,
+    /// The time limit.
+    pub timeout_seconds: u64,
+    /// True if the run waits for the job. Only then does the job's work belong to the run's undo data.
+    pub is_awaited: bool,
 }
 
 /// A query or update of the ledger or the undo data.
@@ -260,9 +275,6 @@ pub enum Mode {
         /// As for `Plan`.
         is_declared_read_only: bool,
     },
-    /// Like `Check`, for a task that is replayed from the ledger. Content that is referenced by
-    /// digest is unavailable.
-    DriftCheck,
 }
 
 impl Mode {
@@ -272,6 +284,15 @@ impl Mode {
     /// Returns true if the host is really changed.
     pub fn is_live(self) -> bool {
         matches!(self, Mode::Apply | Mode::ApplyDuringPlan)
+    }
+
+    /// Returns true if the request is simulated, and its author declares that its command changes nothing.
+    pub fn is_declared_read_only(self) -> bool {
+        matches!(
+            self,
+            Mode::Plan { is_declared_read_only: true }
+                | Mode::Check { is_declared_read_only: true }
+        )
     }
 
     /// Returns the mode in which to simulate a request of this mode.
@@ -357,7 +378,7 @@ impl Request {
             mode,
             permission,
             protection: Protection::default(),
-            reviewed_packages: None,
+
             module: String::new(),
             args: Map::default(),
             process: ProcessSettings::default(),
@@ -400,15 +421,61 @@ impl Request {
 
     /// Returns true if the ledger handles the request, rather than a module.
     pub fn is_for_ledger(&self) -> bool {
-        matches!(self.operation, Operation::QueryLedger(_) | Operation::PruneTask(_))
+        matches!(self.operation, Operation::QueryLedger(_))
     }
+}
+
+/// A request's position among the controller's requests for a host. A request that was sent ahead
+/// of its turn is refused if another step has failed since it was made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QueuePosition {
+    /// The number of its step.
+    pub number: u64,
+    /// The number of failures known when it was made.
+    pub failures: u64,
+    /// True if earlier steps had not finished yet.
+    pub ahead: bool,
+}
+
+/// How long a change may lock the controller out before the host rolls it back.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RollbackTimer {
+    /// The timer's ID. Tasks that share an ID are rolled back together.
+    pub id: String,
+    /// The timeout in seconds.
+    pub seconds: u64,
+    /// If true, a command is run again after everything else is restored, because it only applies
+    /// the existing configuration.
+    #[serde(rename = "again")]
+    pub repeats_command: bool,
+}
+
+/// Identifies one module request (a step) in a host's journal, so that an interrupted run can be
+/// resumed.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct JournalStep {
+    /// The run under which it is journalled: this run, or the one that it resumes.
+    pub run: String,
+    /// The project.
+    pub project: String,
+    /// The inventory host.
+    pub host: String,
+    /// An ID that is the same in every run of the same tasks.
+    pub id: String,
+    /// True if it may have finished before its run was interrupted.
+    pub resumes: bool,
+    /// If true, the request only checks whether the step has finished.
+    pub is_lookup_only: bool,
+    /// The key that encrypts the step's result if it is secret; otherwise empty.
+    #[serde(with = "bytes")]
+    pub key: Vec<u8>,
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::messages::{decode, encode};
     use crate::value::Value;
+    use crate::wire::frames::{decode, encode};
 
     #[test]
     fn a_request_without_a_permission_is_rejected() {

@@ -1,16 +1,14 @@
 //! The `htpasswd` module: manages users in web server password files.
 
 mod bcrypt_hash;
-pub mod released;
 
 use crate::files::edit::lineinfile::create_parents;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
-use host::files::Content;
 use host::files::edit::lines::{require_single_field, require_single_line};
+use host::files::{Content, Creation};
 use host::ledger::{FilePart, FilePartKind};
-use host::unstable::Creation;
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};

@@ -11,38 +11,35 @@ use std::path::{Path, PathBuf};
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 choices! { pub enum Validation { Absent = "absent", Detect = "detect", Required = "required" } }
 
-contract::with_released_arguments! {
-    arguments! {
-        struct Args {
-            /// The name of the rule, which is also its file name.
-            name: String,
-            /// Whether the rule should exist.
-            state: State = State::Present,
-            /// The user who may run the commands.
-            user: Option<String>,
-            /// The group whose members may run the commands.
-            group: Option<String>,
-            /// The allowed commands, or `ALL` for any command.
-            commands: Option<Vec<String>>,
-            /// The host that the rule applies to.
-            host: String = "ALL".to_string(),
-            /// The user that the commands may run as.
-            runas: Option<String>,
-            /// If true, sudo does not ask for a password.
-            nopassword: bool = true,
-            /// If true, the user may preserve their environment.
-            setenv: bool = false,
-            /// If true, prevent the commands from running other programs.
-            noexec: bool = false,
-            /// The directory that contains the rule files.
-            sudoers_path: PathBuf = PathBuf::from("/etc/sudoers.d"),
-            /// When to check the rule with `visudo` before writing it: never (`absent`), if `visudo` is
-            /// installed (`detect`), or always (`required`).
-            validation: Validation = Validation::Detect,
-            /// `Defaults` settings for the rule's user or group, such as `!requiretty`.
-            #[added_after = "0.1.0"]
-            defaults: Vec<String> = Vec::new(),
-        }
+arguments! {
+    struct Args {
+        /// The name of the rule, which is also its file name.
+        name: String,
+        /// Whether the rule should exist.
+        state: State = State::Present,
+        /// The user who may run the commands.
+        user: Option<String>,
+        /// The group whose members may run the commands.
+        group: Option<String>,
+        /// The allowed commands, or `ALL` for any command.
+        commands: Option<Vec<String>>,
+        /// The host that the rule applies to.
+        host: String = "ALL".to_string(),
+        /// The user that the commands may run as.
+        runas: Option<String>,
+        /// If true, sudo does not ask for a password.
+        nopassword: bool = true,
+        /// If true, the user may preserve their environment.
+        setenv: bool = false,
+        /// If true, prevent the commands from running other programs.
+        noexec: bool = false,
+        /// The directory that contains the rule files.
+        sudoers_path: PathBuf = PathBuf::from("/etc/sudoers.d"),
+        /// When to check the rule with `visudo` before writing it: never (`absent`), if `visudo` is
+        /// installed (`detect`), or always (`required`).
+        validation: Validation = Validation::Detect,
+        /// `Defaults` settings for the rule's user or group, such as `!requiretty`.
+        defaults: Vec<String> = Vec::new(),
     }
 }
 

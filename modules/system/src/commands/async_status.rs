@@ -52,7 +52,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.record_job_changes(job_status.changes);
     if state.shift_remove("failed").is_some_and(|failed| failed.truthy()) {
         let message = state.shift_remove("msg").map(|m| m.to_string()).unwrap_or_default();
-        return Err(Failure { returns: state, ..Failure::new(message) }.into());
+        return Err(
+            Failure { returns: state, cause: job_status.cause, ..Failure::new(message) }.into()
+        );
     }
     let entry = |name: &str| state.get(name).cloned().unwrap_or_else(|| Value::str(""));
     let (stdout, stderr) = (entry("stdout"), entry("stderr"));

@@ -5,7 +5,7 @@ use host::files::encoding;
 use host::processes::environment::CivilTime;
 use host::processes::shell_words;
 use host::{Command, Host, Output};
-use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::outcome::{Failure, FailureCause, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use protocol::wildcard;
 use std::os::unix::ffi::OsStrExt;
@@ -354,7 +354,8 @@ pub(crate) fn run_and_report(
         returns.insert(Value::str("msg"), "".into());
         return Ok(Outcome { returns, ..Outcome::default() });
     }
-    Err(Failure { returns, ..Failure::new(exit_message) }.into())
+    Err(Failure { returns, ..Failure::new(exit_message).caused_by(FailureCause::NonZeroExit) }
+        .into())
 }
 
 /// Returns the result of a command that only the apply runs.

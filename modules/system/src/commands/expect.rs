@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .map(|(pattern, answer)| compile_response(&pattern.to_string(), answer))
             .collect::<Result<_, _>>()?,
         echo: args.echo,
-        patience: u64::try_from(args.timeout).ok().map(Duration::from_secs),
+        reply_timeout: u64::try_from(args.timeout).ok().map(Duration::from_secs),
     };
     let mut timed_out = false;
     let result = run_and_report(host, reported_cmd, true, NON_ZERO_EXIT, |host| {

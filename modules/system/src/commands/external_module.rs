@@ -321,7 +321,8 @@ fn reported_change(args: &Args, result: &Map) -> Change {
         .iter()
         .find_map(|name| args.arguments.get(*name))
         .map(|value| value.redacted().to_string());
-    let mut change = Change::new(Action::Update, &args.module, resource_name.unwrap_or_default());
+    let mut change =
+        Change::new(Action::Update, args.module.as_str(), resource_name.unwrap_or_default());
     let diff =
         result.get("diff").map(|diff| diff.as_list().and_then(<[Value]>::first).unwrap_or(diff));
     if let Some(diff) = diff

@@ -9,6 +9,3 @@ pub mod ping;
 pub mod script;
 pub mod shell;
 pub mod wait_for;
-
-#[doc(hidden)]
-pub use crate::compat::commands::*;

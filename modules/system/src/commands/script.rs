@@ -7,31 +7,28 @@ use host::processes::shell_words;
 use protocol::outcome::{Failure, ModuleError, NON_ZERO_EXIT, Outcome};
 use protocol::value::Value;
 
-contract::with_released_arguments! {
-    arguments! {
-        struct Args {
-            /// The script and its arguments, in free form after the module name.
-            _raw_params: Option<String>,
-            /// The script and its arguments.
-            cmd: Option<String>,
-            /// The digest of the script's content. Set by `engine`.
-            _blob: Option<String>,
-            /// The script's file name. Set by `engine`.
-            _source_name: Option<String>,
-            /// The shell that runs the command line. Set by `engine`.
-            #[added_after = "0.2.0"]
-            _shell: Option<String>,
-            /// The working directory for the script.
-            chdir: Option<String>,
-            /// A path or glob pattern. If it matches anything, the script is skipped.
-            creates: Option<String>,
-            /// A path or glob pattern. If it matches nothing, the script is skipped.
-            removes: Option<String>,
-            /// The interpreter that runs the script.
-            executable: Option<String>,
-            /// If true, decrypt a Vault-encrypted script before sending it to the host.
-            decrypt: bool = true,
-        }
+arguments! {
+    struct Args {
+        /// The script and its arguments, in free form after the module name.
+        _raw_params: Option<String>,
+        /// The script and its arguments.
+        cmd: Option<String>,
+        /// The digest of the script's content. Set by `engine`.
+        _blob: Option<String>,
+        /// The script's file name. Set by `engine`.
+        _source_name: Option<String>,
+        /// The shell that runs the command line. Set by `engine`.
+        _shell: Option<String>,
+        /// The working directory for the script.
+        chdir: Option<String>,
+        /// A path or glob pattern. If it matches anything, the script is skipped.
+        creates: Option<String>,
+        /// A path or glob pattern. If it matches nothing, the script is skipped.
+        removes: Option<String>,
+        /// The interpreter that runs the script.
+        executable: Option<String>,
+        /// If true, decrypt a Vault-encrypted script before sending it to the host.
+        decrypt: bool = true,
     }
 }
 

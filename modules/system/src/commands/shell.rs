@@ -9,37 +9,34 @@ use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
-contract::with_released_arguments! {
-    arguments! {
-        struct Args {
-            @paths [chdir, creates, removes, executable];
-            /// The free-form command line after the module name.
-            _raw_params: Option<String>,
-            /// The command line to run.
-            cmd: Option<String>,
-            /// The words of the command line, each of which is quoted for the shell.
-            #[added_after = "0.1.0"]
-            argv: Option<Vec<Value>>,
-            /// The working directory for the command.
-            chdir: Option<String>,
-            /// A path or glob pattern. If it matches anything, the command is skipped.
-            creates: Option<String>,
-            /// A path or glob pattern. If it matches nothing, the command is skipped.
-            removes: Option<String>,
-            /// The absolute path of the shell.
-            executable: Option<String>,
-            /// Data to pass to the shell on standard input.
-            stdin: Option<String>,
-            /// If true, append a newline to `stdin`.
-            stdin_add_newline: bool = true,
-            /// If true, strip trailing newlines from the output.
-            strip_empty_ends: bool = true,
-            /// Rejected, because the shell expands variables itself. Only `command` supports this
-            /// argument.
-            expand_argument_vars: Option<Value>,
-            /// Ignored with a warning. Ansible removed this argument in 2.14.
-            warn: Option<Value> => NoEffect,
-        }
+arguments! {
+    struct Args {
+        @paths [chdir, creates, removes, executable];
+        /// The free-form command line after the module name.
+        _raw_params: Option<String>,
+        /// The command line to run.
+        cmd: Option<String>,
+        /// The words of the command line, each of which is quoted for the shell.
+        argv: Option<Vec<Value>>,
+        /// The working directory for the command.
+        chdir: Option<String>,
+        /// A path or glob pattern. If it matches anything, the command is skipped.
+        creates: Option<String>,
+        /// A path or glob pattern. If it matches nothing, the command is skipped.
+        removes: Option<String>,
+        /// The absolute path of the shell.
+        executable: Option<String>,
+        /// Data to pass to the shell on standard input.
+        stdin: Option<String>,
+        /// If true, append a newline to `stdin`.
+        stdin_add_newline: bool = true,
+        /// If true, strip trailing newlines from the output.
+        strip_empty_ends: bool = true,
+        /// Rejected, because the shell expands variables itself. Only `command` supports this
+        /// argument.
+        expand_argument_vars: Option<Value>,
+        /// Ignored with a warning. Ansible removed this argument in 2.14.
+        warn: Option<Value> => NoEffect,
     }
 }
 

@@ -3,7 +3,7 @@
 use contract::{arguments, module};
 use host::overlay::creators::HostObject;
 use host::{Command, Host};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::Path;

@@ -12,9 +12,6 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-#[doc(hidden)]
-pub use crate::compat::facts_mount_facts::*;
-
 choices! { pub enum OnTimeout { Error = "error", Warn = "warn", Ignore = "ignore" } }
 
 arguments! {

@@ -2,6 +2,7 @@
 
 use host::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
@@ -91,7 +92,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             } else {
                 before.into()
             };
-            let change = Change::new(Action::Update, "acl", args.path.display().to_string())
+            let change = Change::new(Action::Update, Kind::Acl, args.path.display().to_string())
                 .field("entry", before, after);
             host.apply_with_commands(
                 change,

@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 
 /// An explicit mode, or the source's mode.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum CopyMode {
+pub(crate) enum CopyMode {
     /// Use the source's mode.
     Preserve,
     /// Use this mode.
@@ -220,7 +220,7 @@ fn content_bytes(content: &Value) -> Result<Vec<u8>, ModuleError> {
         v @ (Value::Map(_) | Value::List(_)) => {
             let mut text = Vec::new();
             let mut writer = serde_json::Serializer::with_formatter(&mut text, PythonJsonFormatter);
-            let written = v.reveal_deep().to_json().serialize(&mut writer);
+            let written = v.reveal_deep().exact_json().serialize(&mut writer);
             written.map_err(|e| {
                 ModuleError::failed(format!("`content` cannot be written as JSON: {e}"))
             })?;
@@ -379,7 +379,7 @@ fn copy_one_file(
     }
     // Unless the task's result is unused, compute both digests now, so that a large file is read
     // only once. Read errors are reported below, where the digests are used.
-    if !host.unseen {
+    if !host.is_result_unused() {
         let _ = host.files().digests(&dest, &[digest::CONTENT_ALGORITHM, "sha1"]);
     }
     let restricted = restricted_mode(args, host, &dest, &content, source_mode.as_ref())?;
@@ -396,7 +396,8 @@ fn copy_one_file(
     }
     // Computing the digests takes longer than writing the file, so skip them if the result is
     // unused.
-    let outcome = if host.unseen { outcome } else { with_digests(host, &dest, outcome)? };
+    let outcome =
+        if host.is_result_unused() { outcome } else { with_digests(host, &dest, outcome)? };
     host.with_path_info(&dest, outcome)
 }
 

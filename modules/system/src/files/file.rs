@@ -3,9 +3,7 @@
 use formats::calendar::days_from_civil;
 use host::Host;
 use host::files::edit::whole_file::normalise_path;
-use host::files::encoding;
-use host::files::{DesiredPath, Entry, FileKind, Mode, Stat, display_path};
-use host::unstable::Creation;
+use host::files::{Creation, DesiredPath, Entry, FileKind, Mode, Stat, display_path, encoding};
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};

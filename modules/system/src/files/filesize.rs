@@ -2,10 +2,10 @@
 
 use contract::{arguments, module};
 use formats::size::{SizeStyle, format_size};
-use host::files::{Content, DesiredPath, Entry, FileKind};
-use host::unstable::Creation;
+use host::files::{Content, Creation, DesiredPath, Entry, FileKind};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -99,7 +99,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Value::from(size)
         };
         host.record_change(
-            Change::new(Action::Update, "file", path_text.as_str()).field("size", before, after),
+            Change::new(Action::Update, Kind::File, path_text.as_str())
+                .field("size", before, after),
         );
         host.set_planned_state("sized file", &path_text, Value::from(size));
         let error_context = format!(

@@ -3,16 +3,12 @@
 use crate::files::stat::{Algorithm, add_owner_names, find_result_item};
 use formats::python_regex::{Flags, Pattern};
 use host::Host;
-use host::files::encoding;
-use host::files::{FileKind, Mode, Stat};
+use host::files::{FileKind, Mode, Stat, encoding};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use protocol::wildcard;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
-
-#[doc(hidden)]
-pub use crate::compat::files_find::*;
 
 protocol::choices! {
     pub enum FileType { File = "file", Directory = "directory", Link = "link", Any = "any" }

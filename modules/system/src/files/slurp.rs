@@ -7,8 +7,8 @@ use flate2::write::ZlibEncoder;
 use host::Host;
 use host::files::FileKind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::unstable::withheld::PRIVATE_CONTENT_MARKER;
 use protocol::value::Value;
+use protocol::withheld::PRIVATE_CONTENT_MARKER;
 use std::io::Write;
 use std::path::PathBuf;
 

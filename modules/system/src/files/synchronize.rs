@@ -6,6 +6,7 @@ use host::{Command, Host};
 use protocol::arguments::Arguments;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::io::Write;
@@ -171,7 +172,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let overflow_summary = format!("{unlisted} more beneath {}", args.dest);
         // The digest holds an apply to these very changes, and not only to their number.
         let digest = &unlisted_lines.hex_digest()[..DIGEST_DIGITS];
-        host.record_change(Change::new(Action::Update, "file", overflow_summary).field(
+        host.record_change(Change::new(Action::Update, Kind::File, overflow_summary).field(
             "digest",
             Value::Null,
             digest,

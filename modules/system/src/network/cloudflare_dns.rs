@@ -8,6 +8,7 @@ use host::clients::docker::url_encode;
 use host::clients::http::{Request, Response};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -15,7 +16,7 @@ use std::time::Duration;
 
 const API_URL: &str = "https://api.cloudflare.com/client/v4";
 const PAGE_SIZE: usize = 100;
-const KIND: &str = "dns record";
+const KIND: &str = Kind::DnsRecord.name();
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 choices! {
@@ -222,7 +223,7 @@ fn converge_record(args: &Args, base_url: &str, host: &mut Host) -> Result<Outco
         if host.planned_state(KIND, &label) == Some(Value::Null) {
             return Ok(());
         }
-        let change = Change::new(Action::Delete, KIND, label).field(
+        let change = Change::new(Action::Delete, Kind::DnsRecord, label).field(
             "content",
             Value::from_json(&record["content"]),
             Value::Null,
@@ -279,7 +280,7 @@ fn converge_record(args: &Args, base_url: &str, host: &mut Host) -> Result<Outco
     {
         let mut change = Change::new(
             if existing.is_some() { Action::Update } else { Action::Create },
-            KIND,
+            Kind::DnsRecord,
             resource_name,
         );
         for field in differing {
@@ -416,6 +417,7 @@ fn normalize_content(content: &str) -> String {
 mod tests {
     use super::*;
     use contract::test_support::{ModuleHarness, Server, merge_arguments};
+    use host::ModuleRun;
     use protocol::arguments::Arguments;
 
     fn run(server: &Server, live: bool, more: Json) -> (Result<Outcome, ModuleError>, Vec<Change>) {
@@ -426,7 +428,7 @@ mod tests {
         let args = Args::parse("cloudflare_dns", Value::from_json(&given).as_map().unwrap())
             .expect("valid");
         let mut harness = ModuleHarness::new();
-        harness.host.begin_module_run(live, Vec::new());
+        harness.host.begin_module_run(ModuleRun::new(live, Vec::new()));
         (converge_record(&args, &server.url, &mut harness.host), harness.host.finish_module_run())
     }
 

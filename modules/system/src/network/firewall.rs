@@ -3,15 +3,11 @@
 use contract::{arguments, module};
 use host::Host;
 use host::firewall::published::PUBLISHED_PORT_HINT;
-use host::firewall::{Backend, OpenPorts};
-use host::unstable::{PortAccess, declare_without_firewall};
+use host::firewall::{Backend, OpenPorts, PortAccess, declare_without_firewall};
 use protocol::arguments::Arguments;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
-
-#[doc(hidden)]
-pub use crate::compat::network_firewall::*;
 
 choices! {
     pub enum State { Present = "present" | "open" | "opened" | "enabled", Absent = "absent" | "closed" | "disabled" }

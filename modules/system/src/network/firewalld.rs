@@ -1,13 +1,12 @@
 //! The `firewalld` module: manages the services, ports and rules of firewalld zones.
 
 use contract::{arguments, module};
-use host::firewall::OpenPorts;
 use host::firewall::published::PUBLISHED_PORT_HINT;
 use host::firewall::zones::INVALID_ZONE;
+use host::firewall::{OpenPorts, ZoneConfig, ZoneEdit};
 use host::overlay::creators::HostObject;
 use host::services::systemd::Scope;
 use host::system::settings::Setting;
-use host::unstable::{ZoneConfig, ZoneEdit};
 use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};

@@ -1,15 +1,12 @@
 //! The `iptables` module: manages iptables rules, policies and chains.
 
 use contract::{arguments, module};
+use host::firewall::{IptablesEdit, IptablesTable, RulePresence};
 use host::system::settings::Setting;
-use host::unstable::{IptablesEdit, IptablesTable, RulePresence};
 use host::{Command, Host, Output};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
-
-#[doc(hidden)]
-pub use crate::compat::network_iptables::*;
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 choices! { pub enum Family { V4 = "ipv4", V6 = "ipv6", Both = "both" } }

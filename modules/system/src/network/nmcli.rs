@@ -6,19 +6,15 @@ use contract::{arguments, module};
 use host::files::edit::lines;
 use host::{Command, Host};
 use options::{OPTIONS, OptionSpec, ValueFormat};
-use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments};
 use protocol::change::{Action, Change};
-use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use protocol::{arguments as args, choices};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-#[doc(hidden)]
-pub use crate::compat::network_nmcli::*;
-
-const KIND: &str = "connection";
+const KIND: &str = protocol::kind::Kind::Connection.name();
 
 choices! { pub enum State { Present = "present", Absent = "absent", Up = "up", Down = "down" } }
 choices! { pub enum Slave { Bond = "bond", Bridge = "bridge", Team = "team", OvsPort = "ovs-port", Vrf = "vrf" } }
@@ -165,8 +161,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     match (general.state, existing) {
         (State::Absent, None) => {}
         (State::Absent, Some(_)) => {
-            let change =
-                Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
+            let change = Change::new(Action::Delete, protocol::kind::Kind::Connection, name).field(
+                "state",
+                "present",
+                Value::Null,
+            );
             host.perform_change(change, Value::Null, |host| {
                 host.run_unrecorded(&[nmcli(["con", "delete", "id", name])])
             })?;
@@ -244,8 +243,11 @@ fn set_up_or_down(
     }
     let state_name = |up: bool| if up { "up" } else { "down" };
     existing.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
-    let change =
-        Change::new(Action::Update, KIND, name).field("state", state_name(is_up), state_name(up));
+    let change = Change::new(Action::Update, protocol::kind::Kind::Connection, name).field(
+        "state",
+        state_name(is_up),
+        state_name(up),
+    );
     host.perform_change(change, to_planned_state(&existing), |host| {
         host.run_unrecorded(&[nmcli(["con", state_name(up), "id", name])])
     })
@@ -284,8 +286,11 @@ fn ensure_present(
     if existing.is_some() && differing.is_empty() {
         return Ok(());
     }
-    let mut change =
-        Change::new(if existing.is_some() { Action::Update } else { Action::Create }, KIND, name);
+    let mut change = Change::new(
+        if existing.is_some() { Action::Update } else { Action::Create },
+        protocol::kind::Kind::Connection,
+        name,
+    );
     for (key, value) in &differing {
         let before = Value::from(
             existing

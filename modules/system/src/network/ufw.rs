@@ -1,13 +1,13 @@
 //! The `ufw` module: manages the Uncomplicated Firewall.
 
 use contract::{arguments, module};
-use host::firewall::OpenPorts;
 use host::firewall::published::PUBLISHED_PORT_HINT;
+use host::firewall::{OpenPorts, UfwEdit};
 use host::system::settings::Setting;
-use host::unstable::UfwEdit;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use std::collections::HashSet;
@@ -202,7 +202,7 @@ fn run_state_command(
     argv: &[&str],
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let change = Change::new(Action::Update, "firewall", "ufw").field(
+    let change = Change::new(Action::Update, Kind::Ufw, "ufw").field(
         "state",
         Value::Null,
         state.map_or("", State::word),

@@ -4,12 +4,9 @@ use contract::{arguments, module};
 use host::packages::{AptOptions, PackageState, RetryPolicy, UpgradeMode};
 use host::{Host, Output};
 use protocol::choices;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
-
-#[doc(hidden)]
-pub use crate::compat::packages_apt::*;
 
 choices! {
     pub enum State {
@@ -233,7 +230,7 @@ pub(crate) fn with_output(host: &Host, outcome: Outcome, output: Option<Output>)
     let Some(output) = output else {
         // A plan does not run the package manager, so its output is unknown.
         let is_planned = !host.is_live()
-            && host.changes().iter().any(|change| Kind::of(&change.kind) == Kind::Package);
+            && host.changes().iter().any(|change| change.kind.get() == Kind::Package);
         return if is_planned {
             outcome.with_unknown("stdout").with_unknown("stderr")
         } else {

@@ -11,7 +11,7 @@ use host::Host;
 use host::clients::http::{Request, without_credentials};
 use host::files::Mode;
 use host::files::content::large_content::LargeContent;
-use host::unstable::note_version;
+use host::ledger::undo::note_version;
 use new_program::NewProgram;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -184,7 +184,8 @@ fn final_outcome(
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
     // Hashing a large program is slow, so skip it if the result is unused.
-    let digest = if host.unseen { None } else { host.files().digest(path, "sha256")? };
+    let digest =
+        if host.is_result_unused() { None } else { host.files().digest(path, "sha256")? };
     host.with_path_info(
         path,
         outcome.with("checksum", digest).with("version", args.version.clone()),

@@ -15,4 +15,4 @@ pub mod snap;
 pub mod sources;
 pub mod zypper;
 
-pub use crate::compat::batching;
+pub use queued_installs::{queued_packages, wait_for_queued_installs};

@@ -5,15 +5,11 @@ use contract::module::{Effects, Foresight, Module, converge_with};
 use host::Host;
 use host::packages::{PackageManager, PackageState};
 use host::traits::ModuleTraits;
-use protocol::arguments as args;
 use protocol::arguments::{Argument, ArgumentError, Arguments, FromValue, doc_unless_agent};
-use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use protocol::{arguments as args, choices};
 use std::sync::LazyLock;
-
-#[doc(hidden)]
-pub use crate::compat::packages_package::*;
 
 choices! {
     pub enum State { Present = "present" | "installed", Latest = "latest", Absent = "absent" | "removed" }

@@ -4,11 +4,12 @@ use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 
-const KIND: &str = "snap";
+const KIND: &str = Kind::Snap.name();
 
 choices! { pub enum State { Present = "present", Absent = "absent", Enabled = "enabled", Disabled = "disabled" } }
 
@@ -72,7 +73,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Action::Delete => removed.push(name),
             _ => {}
         }
-        let mut change = Change::new(action, KIND, name);
+        let mut change = Change::new(action, Kind::Snap, name);
         for field in ["channel", "state"] {
             let [current, desired] =
                 [&before, &after].map(|all| all.get(field).cloned().unwrap_or_default());
@@ -212,7 +213,7 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
     if missing.is_empty() {
         return Ok(Vec::new());
     }
-    let mut change = Change::new(Action::Update, "snap settings", name);
+    let mut change = Change::new(Action::Update, Kind::SnapSettings, name);
     for (key, value) in &missing {
         change = change.field(key, current_value(key).map_or(Value::Null, Value::from), *value);
     }

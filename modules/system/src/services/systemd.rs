@@ -8,9 +8,6 @@ use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::Path;
 
-#[doc(hidden)]
-pub use crate::compat::services_systemd::*;
-
 choices! {
     pub enum State { Started = "started", Stopped = "stopped", Restarted = "restarted", Reloaded = "reloaded" }
 }
@@ -95,7 +92,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     if args.daemon_reload && scope != Scope::Global {
         match &args.name {
             // This may enable the unit first, which would show in the returned `status`.
-            Some(name) if host.unseen => {
+            Some(name) if host.is_result_unused() => {
                 host.units(scope).daemon_reload_for_unit(&full_unit_name(name), &desired)?
             }
             _ => host.units(scope).daemon_reload_if_needed()?,

@@ -9,12 +9,13 @@ use crate::services::systemd::ManagerScope;
 use contract::{arguments, module};
 use drop_ins::with_drop_ins;
 use host::files::{Content, DesiredPath, Entry, Mode};
-use host::services::systemd::{DesiredUnit, RunState, Scope, Unit, full_unit_name};
-use host::unstable::{Readiness, UnitInputs};
+use host::services::systemd::{
+    DesiredUnit, Readiness, RunState, Scope, Unit, UnitInputs, full_unit_name,
+};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Map;
 use render::render_unit;
@@ -31,65 +32,57 @@ choices! {
     }
 }
 
-contract::with_released_arguments! {
-    arguments! {
-        struct Args {
-            @no_leading_dash ["name"];
-            /// The unit name. `.service` is appended if the name has no unit type.
-            name: String,
-            /// The complete unit file, as an alternative to the section arguments.
-            content: Option<String>,
-            /// The `[Unit]` section. A list value repeats its key.
-            unit: Option<Map>,
-            /// The `[Service]` section. `Environment` may be a dictionary, whose values are taken
-            /// literally. Quote octal values such as `UMask`.
-            service: Option<Map>,
-            /// The `[Timer]` section.
-            timer: Option<Map>,
-            /// The `[Socket]` section.
-            socket: Option<Map>,
-            /// The `[Install]` section.
-            install: Option<Map>,
-            /// If true, start the unit at boot. Has no effect on a unit without `[Install]`.
-            enabled: bool = true,
-            /// The desired state. `absent` stops and disables the unit and removes its file. No state
-            /// leaves a service to its timer or socket, so install such a service with `template`.
-            state: State = State::Started,
-            /// If true, restart a running unit if its file, its program or a watched path has changed
-            /// since it started.
-            restart_on_change: bool = true,
-            /// Paths that trigger a restart if they have changed since the unit started. Directories
-            /// are watched recursively. List the unit's `EnvironmentFile`, and a script that it passes
-            /// to an interpreter. Deleting a path or mounting over it counts as a change if an earlier
-            /// apply has seen the path.
-            watch: Option<Vec<String>>,
-            /// The directory for the unit file. Defaults to `/etc/systemd/system`, or
-            /// `~/.config/systemd/user` for a user unit.
-            path: Option<String>,
-            /// The service manager to use: the system's, the current user's, or the global
-            /// configuration for all users.
-            scope: ManagerScope = ManagerScope::System,
-            /// The permissions of the unit file. Defaults to 0644, but a private file stays private.
-            mode: Option<Mode>,
-            /// The service is ready when this TCP port accepts connections.
-            #[added_after = "0.3.0"]
-            ready_port: Option<u16>,
-            /// The address for `ready_port`.
-            #[added_after = "0.3.0"]
-            ready_host: String = "localhost".to_string(),
-            /// The service is ready when this HTTP URL answers with a status of 2xx.
-            #[added_after = "0.3.0"]
-            ready_url: Option<String>,
-            /// A regular expression that the answer of `ready_url` must match.
-            #[added_after = "0.3.0"]
-            ready_pattern: Option<String>,
-            /// How many seconds the service may take to become ready.
-            #[added_after = "0.3.0"]
-            ready_timeout: u64 = 120,
-            /// Only report whether the program or a watched path has changed. Set by `engine`.
-            #[added_after = "0.3.0"]
-            only_restart as "_only_restart": bool = false,
-        }
+arguments! {
+    pub struct Args {
+        @no_leading_dash ["name"];
+        /// The unit name. `.service` is appended if the name has no unit type.
+        name: String,
+        /// The complete unit file, as an alternative to the section arguments.
+        content: Option<String>,
+        /// The `[Unit]` section. A list value repeats its key.
+        unit: Option<Map>,
+        /// The `[Service]` section. `Environment` may be a dictionary, whose values are taken
+        /// literally. Quote octal values such as `UMask`.
+        service: Option<Map>,
+        /// The `[Timer]` section.
+        timer: Option<Map>,
+        /// The `[Socket]` section.
+        socket: Option<Map>,
+        /// The `[Install]` section.
+        install: Option<Map>,
+        /// If true, start the unit at boot. Has no effect on a unit without `[Install]`.
+        enabled: bool = true,
+        /// The desired state. `absent` stops and disables the unit and removes its file. No state
+        /// leaves a service to its timer or socket, so install such a service with `template`.
+        state: State = State::Started,
+        /// If true, restart a running unit if its file, its program or a watched path has changed
+        /// since it started.
+        restart_on_change: bool = true,
+        /// Paths that trigger a restart if they have changed since the unit started. Directories
+        /// are watched recursively. List the unit's `EnvironmentFile`, and a script that it passes
+        /// to an interpreter. Deleting a path or mounting over it counts as a change if an earlier
+        /// apply has seen the path.
+        watch: Option<Vec<String>>,
+        /// The directory for the unit file. Defaults to `/etc/systemd/system`, or
+        /// `~/.config/systemd/user` for a user unit.
+        path: Option<String>,
+        /// The service manager to use: the system's, the current user's, or the global
+        /// configuration for all users.
+        scope: ManagerScope = ManagerScope::System,
+        /// The permissions of the unit file. Defaults to 0644, but a private file stays private.
+        mode: Option<Mode>,
+        /// The service is ready when this TCP port accepts connections.
+        ready_port: Option<u16>,
+        /// The address for `ready_port`.
+        ready_host: String = "localhost".to_string(),
+        /// The service is ready when this HTTP URL answers with a status of 2xx.
+        ready_url: Option<String>,
+        /// A regular expression that the answer of `ready_url` must match.
+        ready_pattern: Option<String>,
+        /// How many seconds the service may take to become ready.
+        ready_timeout: u64 = 120,
+        /// Only report whether the program or a watched path has changed. Set by `engine`.
+        only_restart as "_only_restart": bool = false,
     }
 }
 
@@ -262,7 +255,7 @@ fn report_restart(
         && (args.state == State::Restarted
             || has_changed_since_start(args, name, &unit, file, host)?)
     {
-        let change = Change::new(Action::Update, Kind::Unit.name(), name);
+        let change = Change::new(Action::Update, Kind::Unit, name);
         host.record_change(change.field("state", "active", "restarted"));
     }
     Ok(Outcome::new())
@@ -391,9 +384,9 @@ fn remove_unit(
 ) -> Result<Outcome, ModuleError> {
     // The service must not be stopped if its removal is then refused.
     if host.is_live() && host.files().stat(&file)?.is_some() {
-        host.require_unprotected(&Change::new(Action::Delete, Kind::Unit.name(), name))?;
+        host.require_unprotected(&Change::new(Action::Delete, Kind::Unit, name))?;
         let path = file.to_string_lossy();
-        host.require_unprotected(&Change::new(Action::Delete, Kind::File.name(), path))?;
+        host.require_unprotected(&Change::new(Action::Delete, Kind::File, path))?;
     }
     let unit_exists = host.units(scope).observe(name)?.exists();
     if unit_exists {

@@ -218,6 +218,7 @@ fn parse_entry(line: &str) -> Option<(&str, &str)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use host::ModuleRun;
 
     fn edit(text: &str, name: &str, value: Option<&str>) -> String {
         super::set_parameter_line(Lines::parse(text), name, value).unwrap().to_text()
@@ -237,7 +238,7 @@ mod tests {
         harness.write("sysctl.conf", "a.b=1\n");
         harness.write("sysctl.d/10-other.conf", "");
         let links = |harness: &mut contract::test_support::ModuleHarness, reader: &str| {
-            harness.host.begin_module_run(true, Vec::new());
+            harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
             let [file, dir, reader] =
                 ["sysctl.conf", "sysctl.d", reader].map(|name| harness.path(name));
             ensure_read_at_boot(&mut harness.host, &file, &dir, &reader).unwrap();

@@ -10,6 +10,7 @@ use credentials::RepoUrl;
 use host::clients::http::without_credentials;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
@@ -228,7 +229,7 @@ impl Git<'_> {
             ));
             return Err(failure.hint("check `dest`, or move the existing files elsewhere").into());
         }
-        let change = Change::new(Action::Create, "checkout", self.display_path()).field(
+        let change = Change::new(Action::Create, Kind::Checkout, self.display_path()).field(
             "version",
             Value::Null,
             after.as_str(),
@@ -295,7 +296,7 @@ impl Git<'_> {
         let version = &self.args.version;
         let is_commit = version.len() == 40 && version.bytes().all(|byte| byte.is_ascii_hexdigit());
         let after = if is_commit { Value::str(version) } else { Value::unknown(reason) };
-        let change = Change::new(Action::Create, "checkout", self.display_path()).field(
+        let change = Change::new(Action::Create, Kind::Checkout, self.display_path()).field(
             "version",
             Value::Null,
             after.clone(),
@@ -347,7 +348,7 @@ impl Git<'_> {
             self.write_archive(host, &after, false)?;
             return Ok(self.outcome(before, Some(after)).with("remote_url_changed", false));
         }
-        let mut change = Change::new(Action::Update, "checkout", self.display_path());
+        let mut change = Change::new(Action::Update, Kind::Checkout, self.display_path());
         if !is_same_commit {
             change = change.field("version", before.clone(), after.as_str());
         }
@@ -555,14 +556,14 @@ impl Git<'_> {
             let new_status =
                 self.query(host, &["submodule", "status", "--recursive"])?.stdout_text();
             if new_status != status {
-                let change = Change::new(Action::Update, "submodules", self.display_path())
+                let change = Change::new(Action::Update, Kind::Submodules, self.display_path())
                     .field("versions", status, new_status);
                 host.apply_with_commands(change, &[])?;
             }
             return Ok(());
         }
         host.apply_with_commands(
-            Change::new(Action::Update, "submodules", self.display_path()).field(
+            Change::new(Action::Update, Kind::Submodules, self.display_path()).field(
                 "state",
                 "behind",
                 "checked out",
@@ -588,7 +589,7 @@ impl Git<'_> {
         let mut git_args = vec!["archive", output.as_str()];
         git_args.extend(prefix.as_deref());
         git_args.push(after);
-        let change = Change::new(Action::Update, "archive", archive_path.as_str()).field(
+        let change = Change::new(Action::Update, Kind::Archive, archive_path.as_str()).field(
             "version",
             Value::Null,
             after,

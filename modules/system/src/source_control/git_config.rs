@@ -167,7 +167,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing: Vec<Value> = current.as_list().unwrap_or_default().to_vec();
     let value = args.value.clone().unwrap_or_default();
     let has_value = existing.contains(&Value::str(&value));
-    let set_commands = |flag: &str| match host.secret {
+    let set_commands = |flag: &str| match host.writes_secret() {
         true => write_secret_commands(
             &value,
             |value| command(&[flag, &args.name, value]),

@@ -2,6 +2,7 @@
 
 use host::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
@@ -138,7 +139,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (dest_exists && args.force)
             .then(|| svn(args, ["revert", "-R", &escape_peg_revision(&dest_text)])),
     );
-    let change = Change::new(Action::Create, "checkout", dest_text).field(
+    let change = Change::new(Action::Create, Kind::Checkout, dest_text).field(
         "revision",
         Value::Null,
         after.revision.as_str(),
@@ -172,7 +173,7 @@ fn export(
         return Ok(Outcome::new());
     }
     let after = remote_info(args, host, &args.repo)?;
-    let change = Change::new(Action::Create, "checkout", dest).field(
+    let change = Change::new(Action::Create, Kind::Checkout, dest).field(
         "revision",
         Value::Null,
         after.revision.as_str(),
@@ -210,7 +211,7 @@ fn update(
     commands.extend(
         (!url_changed).then(|| svn(args, ["update", "-r", args.revision.as_str(), &escaped_dest])),
     );
-    let mut change = Change::new(Action::Update, "checkout", dest);
+    let mut change = Change::new(Action::Update, Kind::Checkout, dest);
     if before.last_changed_revision != after.last_changed_revision {
         change = change.field("revision", before.revision.as_str(), after.revision.as_str());
     }

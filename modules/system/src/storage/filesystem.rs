@@ -16,32 +16,29 @@ use std::path::Path;
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 
-contract::with_released_arguments! {
-    arguments! {
-        struct Args {
-            @no_leading_dash ["dev", "fstype"];
-            @paths [dev];
-            /// Path of the block device or image file.
-            dev ["device"]: String,
-            /// Whether the device should have a file system. `absent` wipes it.
-            state: State = State::Present,
-            /// File system type, such as `ext4`, `xfs`, `btrfs`, `vfat`, `swap` or `lvm`.
-            fstype ["type"]: Option<String>,
-            /// Overwrite whatever is on the device, on every run. This is dangerous: its data is lost.
-            force: bool = false,
-            /// Grow the file system to the size of the device. Supported for ext2, ext3, ext4 and
-            /// `lvm`.
-            resizefs: bool = false,
-            /// Additional options for `mkfs` or its equivalent.
-            opts: Option<String>,
-            /// UUID of the file system, which is also set on an existing one. `random`, `time` and
-            /// `generate` assign a new UUID on every run.
-            uuid: Option<String>,
-            /// The lock table of a new `gfs2` file system, as `CLUSTER:LOCKSPACE`, unless `opts` sets
-            /// one. Ignored for other types; set their label in `opts`.
-            #[added_after = "0.1.0"]
-            label: Option<String>,
-        }
+arguments! {
+    struct Args {
+        @no_leading_dash ["dev", "fstype"];
+        @paths [dev];
+        /// Path of the block device or image file.
+        dev ["device"]: String,
+        /// Whether the device should have a file system. `absent` wipes it.
+        state: State = State::Present,
+        /// File system type, such as `ext4`, `xfs`, `btrfs`, `vfat`, `swap` or `lvm`.
+        fstype ["type"]: Option<String>,
+        /// Overwrite whatever is on the device, on every run. This is dangerous: its data is lost.
+        force: bool = false,
+        /// Grow the file system to the size of the device. Supported for ext2, ext3, ext4 and
+        /// `lvm`.
+        resizefs: bool = false,
+        /// Additional options for `mkfs` or its equivalent.
+        opts: Option<String>,
+        /// UUID of the file system, which is also set on an existing one. `random`, `time` and
+        /// `generate` assign a new UUID on every run.
+        uuid: Option<String>,
+        /// The lock table of a new `gfs2` file system, as `CLUSTER:LOCKSPACE`, unless `opts` sets
+        /// one. Ignored for other types; set their label in `opts`.
+        label: Option<String>,
     }
 }
 

@@ -4,7 +4,7 @@ use contract::{arguments, module};
 use host::Host;
 use host::files::{DesiredPath, Entry};
 use host::system::mounts::FstabEntry;
-use host::unstable::warn_about_undeclared_restrictions;
+use host::system::warn_about_undeclared_restrictions;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};

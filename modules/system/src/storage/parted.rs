@@ -7,6 +7,7 @@ use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::cell::Cell;
@@ -287,14 +288,14 @@ fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleErr
     }
     for part in &disk.partitions {
         let name = format!("{} {}", args.device, part.number);
-        host.record_change(Change::new(Action::Delete, "partition", name).field(
+        host.record_change(Change::new(Action::Delete, Kind::Partition, name).field(
             "state",
             "present",
             Value::Null,
         ));
     }
     if !signatures.iter().all(|kind| is_partition_table(kind)) {
-        host.record_change(Change::new(Action::Update, "device", args.device.as_str()).field(
+        host.record_change(Change::new(Action::Update, Kind::Device, args.device.as_str()).field(
             "holds",
             describe_signatures(&signatures),
             "a table of partitions",

@@ -4,12 +4,13 @@ use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-const KIND: &str = "zfs dataset";
+const KIND: &str = Kind::ZfsDataset.name();
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 
@@ -61,8 +62,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("name", name).with("state", args.state.word());
     if args.state == State::Absent {
         if existing.is_some() {
-            let mut change =
-                Change::new(Action::Delete, KIND, name).field("state", "present", Value::Null);
+            let mut change = Change::new(Action::Delete, Kind::ZfsDataset, name).field(
+                "state",
+                "present",
+                Value::Null,
+            );
             let listing = host
                 .query(&Command::new(["zfs", "list", "-H", "-r", "-t", "all", "-o", "name", name]))?
                 .stdout_text();
@@ -103,8 +107,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if commands.is_empty() {
         return Ok(outcome);
     }
-    let mut change =
-        Change::new(if existing.is_some() { Action::Update } else { Action::Create }, KIND, name);
+    let mut change = Change::new(
+        if existing.is_some() { Action::Update } else { Action::Create },
+        Kind::ZfsDataset,
+        name,
+    );
     if existing.is_none() {
         change = change.field("state", Value::Null, "present");
     }
@@ -231,6 +238,7 @@ fn normalize_value(text: &str) -> String {
 mod tests {
     use super::*;
     use contract::test_support::ModuleHarness;
+    use host::ModuleRun;
     use serde_json::json;
 
     #[test]
@@ -275,7 +283,7 @@ esac
             let args = Value::from_json(&given);
             let changes = [false, true, true].map(|live| {
                 let environment = harness.environment.clone();
-                harness.host.begin_module_run(live, environment);
+                harness.host.begin_module_run(ModuleRun::new(live, environment));
                 (MODULE.converge)(args.as_map().unwrap(), &mut harness.host).expect("it works");
                 let changes = harness.host.finish_module_run();
                 harness.host.clear_overlay();

@@ -78,7 +78,7 @@ contract::module! {
 pub(crate) const MAX_DOWNLOAD_TIME: Duration = Duration::from_secs(86_400);
 
 /// Builds a GET request for `url` with the task's options. The `timeout` argument limits the wait
-/// for the server (`patience`), not the whole download.
+/// for the server (`idle_timeout`), not the whole download.
 fn build_request(args: &Args, url: &str) -> Request {
     let headers =
         args.headers.iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
@@ -86,7 +86,7 @@ fn build_request(args: &Args, url: &str) -> Request {
         headers: headers.collect(),
         // A large file can take much longer than `timeout`.
         timeout: MAX_DOWNLOAD_TIME,
-        patience: Duration::from_secs(args.timeout.max(1)),
+        idle_timeout: Duration::from_secs(args.timeout.max(1)),
         validate_certs: args.validate_certs,
         use_proxy: args.use_proxy,
         login: args

@@ -5,12 +5,13 @@ use host::Host;
 use host::processes::wait::PollSettings;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const KIND: &str = "haproxy server";
+const KIND: &str = Kind::HaproxyServer.name();
 /// The timeout for HAProxy's replies.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -189,7 +190,7 @@ fn converge_server(
     if !state_changes && checks.is_empty() && new_weight.is_none() {
         return Ok(None);
     }
-    let mut change = Change::new(Action::Update, KIND, name.as_str());
+    let mut change = Change::new(Action::Update, Kind::HaproxyServer, name.as_str());
     if state_changes {
         change = change.field("state", server.state().word(), args.state.word());
     }

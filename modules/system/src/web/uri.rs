@@ -9,8 +9,7 @@ use host::clients::http::{RedirectPolicy, Request, Response, without_credentials
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, DesiredPath, FileKind};
 use protocol::byte_text;
-use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::unstable::FINAL_FAILURE_KEY;
+use protocol::outcome::{Failure, FailureCause, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -28,79 +27,76 @@ protocol::choices! {
     pub enum Follow { Safe = "safe", All = "all" | "yes" | "true" | "True", None = "none" | "no" | "false" | "False", Urllib2 = "urllib2" }
 }
 
-contract::with_released_arguments! {
-    contract::arguments! {
-        struct Args {
-            /// URL to request.
-            url: String,
-            /// HTTP method. Methods other than `GET`, `HEAD` and `OPTIONS` are sent only during apply,
-            /// so their response is unknown in a plan.
-            method: String = "GET".to_string(),
-            /// Request body.
-            body: Option<Value>,
-            /// How to encode `body`.
-            body_format: BodyFormat = BodyFormat::Raw,
-            /// File to send instead of `body`.
-            src: Option<PathBuf>,
-            /// Read `src` from the host instead of the controller.
-            remote_src: bool = false,
-            /// Path to save the response body to.
-            dest: Option<PathBuf>,
-            /// Return the response body as `content`, even if the request fails.
-            return_content: bool = false,
-            /// Status codes that are treated as success.
-            status_code: Vec<i64> = vec![200],
-            /// HTTP headers to send.
-            headers: Map = Map::default(),
-            /// Seconds to wait for the server to respond.
-            timeout: u64 = 30,
-            /// Which redirects to follow. `safe` follows them only for `GET` and `HEAD`.
-            follow_redirects: Follow = Follow::Safe,
-            /// Skip the task if this file exists.
-            creates: Option<PathBuf>,
-            /// Skip the task if this file does not exist.
-            removes: Option<PathBuf>,
-            /// Bypass caches by sending `Cache-Control: no-cache`.
-            force: bool = false,
-            /// User name for HTTP authentication.
-            url_username ["user"]: Option<String>,
-            /// Password for HTTP authentication.
-            url_password ["password"]: Option<String>,
-            /// Send the credentials with the first request instead of waiting for a challenge.
-            force_basic_auth: bool = false,
-            /// Path of a TLS client certificate.
-            client_cert: Option<PathBuf>,
-            /// Path of the client certificate's key, if it is not in `client_cert`.
-            client_key: Option<PathBuf>,
-            /// Path of CA certificates to trust instead of the system's.
-            ca_path: Option<PathBuf>,
-            /// Verify the server's TLS certificate. Disabling this is insecure.
-            validate_certs: bool = true,
-            /// Use the proxies set in the environment.
-            use_proxy: bool = true,
-            /// Value of the `User-Agent` header.
-            http_agent: String = "ansible-httpget".to_string(),
-            /// Decompress a compressed response.
-            decompress: bool = true,
-            /// Ignored. The built-in TLS client uses its own cipher suites.
-            ciphers: Option<Vec<String>> => Ignored,
-            /// Use matching credentials from `~/.netrc`, or from the file named by `NETRC`.
-            use_netrc: bool = true,
-            /// Ignored. Kerberos is not supported.
-            use_gssapi: bool = false => Ignored,
-            /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
-            /// another host, or from `https` to `http`.
-            unredirected_headers: Vec<String> = Vec::new(),
-            /// Path of a Unix socket to send the request through, instead of connecting to the URL's
-            /// host.
-            #[added_after = "0.1.0"]
-            unix_socket: Option<PathBuf>,
-            /// Internal: the content of `src`, set by the controller.
-            blob as "_blob": Option<String>,
-            /// Internal: the file name of `src`, set by the controller.
-            source_name as "_source_name": Option<String>,
-        } with file attributes
-    }
+contract::arguments! {
+    struct Args {
+        /// URL to request.
+        url: String,
+        /// HTTP method. Methods other than `GET`, `HEAD` and `OPTIONS` are sent only during apply,
+        /// so their response is unknown in a plan.
+        method: String = "GET".to_string(),
+        /// Request body.
+        body: Option<Value>,
+        /// How to encode `body`.
+        body_format: BodyFormat = BodyFormat::Raw,
+        /// File to send instead of `body`.
+        src: Option<PathBuf>,
+        /// Read `src` from the host instead of the controller.
+        remote_src: bool = false,
+        /// Path to save the response body to.
+        dest: Option<PathBuf>,
+        /// Return the response body as `content`, even if the request fails.
+        return_content: bool = false,
+        /// Status codes that are treated as success.
+        status_code: Vec<i64> = vec![200],
+        /// HTTP headers to send.
+        headers: Map = Map::default(),
+        /// Seconds to wait for the server to respond.
+        timeout: u64 = 30,
+        /// Which redirects to follow. `safe` follows them only for `GET` and `HEAD`.
+        follow_redirects: Follow = Follow::Safe,
+        /// Skip the task if this file exists.
+        creates: Option<PathBuf>,
+        /// Skip the task if this file does not exist.
+        removes: Option<PathBuf>,
+        /// Bypass caches by sending `Cache-Control: no-cache`.
+        force: bool = false,
+        /// User name for HTTP authentication.
+        url_username ["user"]: Option<String>,
+        /// Password for HTTP authentication.
+        url_password ["password"]: Option<String>,
+        /// Send the credentials with the first request instead of waiting for a challenge.
+        force_basic_auth: bool = false,
+        /// Path of a TLS client certificate.
+        client_cert: Option<PathBuf>,
+        /// Path of the client certificate's key, if it is not in `client_cert`.
+        client_key: Option<PathBuf>,
+        /// Path of CA certificates to trust instead of the system's.
+        ca_path: Option<PathBuf>,
+        /// Verify the server's TLS certificate. Disabling this is insecure.
+        validate_certs: bool = true,
+        /// Use the proxies set in the environment.
+        use_proxy: bool = true,
+        /// Value of the `User-Agent` header.
+        http_agent: String = "ansible-httpget".to_string(),
+        /// Decompress a compressed response.
+        decompress: bool = true,
+        /// Ignored. The built-in TLS client uses its own cipher suites.
+        ciphers: Option<Vec<String>> => Ignored,
+        /// Use matching credentials from `~/.netrc`, or from the file named by `NETRC`.
+        use_netrc: bool = true,
+        /// Ignored. Kerberos is not supported.
+        use_gssapi: bool = false => Ignored,
+        /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
+        /// another host, or from `https` to `http`.
+        unredirected_headers: Vec<String> = Vec::new(),
+        /// Path of a Unix socket to send the request through, instead of connecting to the URL's
+        /// host.
+        unix_socket: Option<PathBuf>,
+        /// Internal: the content of `src`, set by the controller.
+        blob as "_blob": Option<String>,
+        /// Internal: the file name of `src`, set by the controller.
+        source_name as "_source_name": Option<String>,
+    } with file attributes
 }
 
 contract::module! {
@@ -200,7 +196,7 @@ fn connection_failure(error: ModuleError, args: &Args, host: &mut Host) -> Modul
             if let Some(dead) = host.dead_services_at_url(&args.url) {
                 failure.hint = Some((url_hint(args) + &dead.report).into());
                 if dead.is_final {
-                    failure.returns.insert(FINAL_FAILURE_KEY.into(), true.into());
+                    failure.cause = Some(FailureCause::DeadService);
                 }
             }
             let failure = if args.return_content { failure.with("content", "") } else { *failure };
@@ -213,7 +209,7 @@ fn connection_failure(error: ModuleError, args: &Args, host: &mut Host) -> Modul
 }
 
 /// Builds the task's HTTP request. The `timeout` argument limits the wait for the server
-/// (`patience`), not the whole transfer.
+/// (`idle_timeout`), not the whole transfer.
 fn build_request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
     let mut headers: Vec<(String, String)> =
         args.headers.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
@@ -262,7 +258,7 @@ fn build_request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
         headers,
         body,
         timeout: MAX_DOWNLOAD_TIME,
-        patience: Duration::from_secs(args.timeout),
+        idle_timeout: Duration::from_secs(args.timeout),
         validate_certs: args.validate_certs,
         use_proxy: args.use_proxy,
         redirects,
@@ -297,10 +293,9 @@ fn encode_body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
         (BodyFormat::Json, Value::Str(text)) => {
             (Some(text.as_bytes().to_vec()), Some("application/json".into()))
         }
-        (BodyFormat::Json, body) => (
-            Some(body.reveal_deep().to_json().to_string().into_bytes()),
-            Some("application/json".into()),
-        ),
+        (BodyFormat::Json, body) => {
+            (Some(body.reveal_deep().to_json_text().into_bytes()), Some("application/json".into()))
+        }
         (BodyFormat::FormUrlencoded, Value::Str(text)) => {
             (Some(text.as_bytes().to_vec()), Some("application/x-www-form-urlencoded".into()))
         }
@@ -309,10 +304,9 @@ fn encode_body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
             Some("application/x-www-form-urlencoded".into()),
         ),
         (BodyFormat::FormMultipart, body) => encode_multipart(body, host)?,
-        (BodyFormat::Raw, body @ (Value::Map(_) | Value::List(_))) => (
-            Some(body.reveal_deep().to_json().to_string().into_bytes()),
-            Some("application/json".into()),
-        ),
+        (BodyFormat::Raw, body @ (Value::Map(_) | Value::List(_))) => {
+            (Some(body.reveal_deep().to_json_text().into_bytes()), Some("application/json".into()))
+        }
         (BodyFormat::Raw, body) => (Some(byte_text::to_raw_bytes(&body.to_string())), None),
     })
 }

@@ -7,10 +7,12 @@ pub(super) mod fake_ssh;
 
 use ::tests::Failure;
 use protocol::change::{Action, Change};
-use protocol::messages::{self, Response};
 use protocol::value::{Map, Value};
-use protocol::wire::{FromAgent, Hello, released};
+use protocol::wire;
+use protocol::wire::{FromAgent, Response};
 use serde::Deserialize;
+use serde_json::json;
+use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
@@ -19,15 +21,14 @@ use tokio::net::{UnixListener, UnixStream};
 /// Templates whose path contains this string are reported as out of date.
 pub(super) const OUTDATED_PATH_PART: &str = "/r0/";
 
-/// The messages that a simulated host understands. The agent's own types would refuse those of
-/// earlier releases, whose requests have other fields.
+/// The messages that a simulated host understands. The agent's own types would refuse those of the
+/// release that `bench earlier` measures.
 #[derive(Deserialize)]
 enum Message {
+    /// Only 0.4.0 sends this.
     Begin,
     Run(Request),
-    #[serde(alias = "Beat")]
     Heartbeat,
-    #[serde(alias = "Hold")]
     HoldPipelinedRequests,
 }
 
@@ -40,7 +41,7 @@ struct Request {
 
 /// Simulates hosts on a socket, in a background thread, until the process exits.
 pub(super) fn listen(path: &Path) -> Result<(), Failure> {
-    listen_as(path, messages::VERSION.to_owned())
+    listen_as(path, wire::VERSION.to_owned())
 }
 
 /// Like `listen`, for another release. A controller accepts only agents of its own version.
@@ -73,18 +74,17 @@ fn serve<S: Future<Output = io::Result<()>> + Send + 'static>(
     Ok(())
 }
 
-/// Acts as one host's agent: sends the greeting, then responds to each task. Like the real
-/// agent, it also accepts the released messages, so that earlier releases can be measured.
+/// Acts as one host's agent: sends the greeting, then responds to each task.
 async fn simulate_host(
     input: impl AsyncRead + Unpin,
     mut output: impl AsyncWrite + Unpin,
     version: String,
 ) -> io::Result<()> {
     let mut input = BufReader::new(input);
-    let mut hello = Hello::new("root".into(), "elsewhere".into());
-    hello.version = version;
-    output.write_all(&messages::encode(&FromAgent::Hello(hello))?).await?;
-    let (mut frame, mut is_released) = (Vec::new(), true);
+    // The last two fields are those of 0.4.0. Each release ignores the fields that it does not know.
+    let hello = json!({"Hello": {"version": version, "user": "root", "file_system_id": "elsewhere", "tree": "elsewhere", "supports_wire": true}});
+    output.write_all(&wire::frames::encode(&hello)?).await?;
+    let (mut frame, mut nests_responses) = (Vec::new(), false);
     loop {
         let header = input.read_u32_le().await?;
         // The highest bit marks a compressed frame, and is not part of the length.
@@ -92,14 +92,19 @@ async fn simulate_host(
         frame[..4].copy_from_slice(&header.to_le_bytes());
         input.read_exact(&mut frame[4..]).await?;
         // Any other message, such as `Stop`, ends the connection.
-        let Ok(Some(message)) = messages::read_frame(&mut frame.as_slice()) else { return Ok(()) };
-        is_released &= !matches!(message, Message::Begin);
+        let Ok(Some(message)) = wire::frames::read_frame(&mut frame.as_slice()) else {
+            return Ok(());
+        };
+        nests_responses |= matches!(message, Message::Begin);
         let Message::Run(request) = message else { continue };
-        let completion = simulate_response(&request).into();
-        let reply = if is_released {
-            messages::encode(&messages::FromAgent::Done(released::response(completion)))
+        let response = simulate_response(&request);
+        let reply = if nests_responses {
+            wire::frames::encode(&BTreeMap::from([(
+                "Done",
+                BTreeMap::from([("response", response)]),
+            )]))
         } else {
-            messages::encode(&FromAgent::Done(completion))
+            FromAgent::Done(response).to_frame()
         };
         output.write_all(&reply?).await?;
     }

@@ -2,13 +2,12 @@
 //! collections.
 
 use crate::Failure;
-use ::tests::Hosts;
 use ::tests::hosts::Kind;
 use ::tests::program::{binary_path, repository_root};
-use ::tests::python;
-use modules::host::command::quoted;
+use host::command::quoted;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use tests::{Hosts, python};
 
 /// The program that runs a playbook.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -18,7 +18,7 @@
 use crate::Failure;
 use ::tests::hosts::Kind;
 use ::tests::program::repository_root;
-use modules::host::command::quoted;
+use host::command::quoted;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};

@@ -78,7 +78,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     Ok(untested_core == 0)
 }
 
-/// A module as `engine modules --json` lists it.
+/// A module as `engine modules --format json` lists it.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Module {
     name: String,
@@ -109,7 +109,7 @@ fn strings(value: &Value) -> Vec<String> {
 }
 
 fn modules() -> Result<Vec<Module>, Failure> {
-    let output = Command::new(binary_path("engine")).args(["modules", "--json"]).output()?;
+    let output = Command::new(binary_path("engine")).args(["modules", "--format=json"]).output()?;
     let listed: Vec<Value> = serde_json::from_slice(&output.stdout)?;
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let argument = |value: &Value| Argument {

@@ -2,8 +2,8 @@
 //! the same verdict for a diff as for a plan.
 
 use super::{HOST, contract_dir, find_module, read_yaml, tasks_of};
-use modules::protocol::model::kind::Kind;
-use modules::protocol::value::UNKNOWN_PLACEHOLDER;
+use protocol::kind::Kind;
+use protocol::value::UNKNOWN_PLACEHOLDER;
 use serde_json::{Value, json};
 use std::path::Path;
 use tests::Program;

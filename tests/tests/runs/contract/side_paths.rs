@@ -10,7 +10,7 @@
 
 use super::pause::Pause;
 use super::{HOST, NOT_IDEMPOTENT_TAG, contract_dir, find_module, read_yaml, tasks_of};
-use modules::module::{Foresight, Module};
+use contract::module::{Foresight, Module};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::PathBuf;

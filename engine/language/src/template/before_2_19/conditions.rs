@@ -86,7 +86,7 @@ fn render_parts(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Rendered>
                     return Ok(unknown);
                 }
                 out.push_str(&match &value {
-                    Value::Int(_) | Value::Bool(_) => value.to_string(),
+                    Value::Int(_) | Value::BigInt(_) | Value::Bool(_) => value.to_string(),
                     _ if value.as_str().is_some() => trusted_text(&value, node, frame)?,
                     _ => format!("({inner})"),
                 });

@@ -2,23 +2,16 @@
 //! and similar filters. The mark survives variables, facts and loops, but no change to the text.
 //!
 //! In a template, the mark is MiniJinja's "safe" flag, which is otherwise unused because nothing is
-//! escaped. `Value` is released and has no room for a mark, so data is listed by address, as dates
-//! are.
+//! escaped.
 
 use super::may_be_literal;
 use crate::core_version::is_before_2_19;
-use crate::locks::{read, write};
 use minijinja::Value as JinjaValue;
-use protocol::value::Value;
-use std::collections::HashMap;
-use std::sync::{Arc, LazyLock, RwLock, Weak};
+use protocol::value::{SharedStr, Value};
 
 /// The filters whose results are verbatim.
 pub(crate) const FILTERS: [&str; 5] =
     ["string", "to_json", "to_nice_json", "to_nice_yaml", "to_yaml"];
-
-/// The weak reference keeps the allocator from reusing an address that is still listed.
-static MARKED: LazyLock<RwLock<HashMap<usize, Weak<str>>>> = LazyLock::new(RwLock::default);
 
 fn needs_mark(text: &str) -> bool {
     is_before_2_19() && may_be_literal(text)
@@ -38,24 +31,19 @@ pub(super) fn is_marked(value: &JinjaValue) -> bool {
 
 /// Converts a template's string to data, keeping its mark.
 pub(crate) fn string_to_data(value: &JinjaValue) -> Value {
-    let text: Arc<str> = value.as_str().unwrap_or_default().into();
-    if is_marked(value) && needs_mark(&text) {
-        let mut marked = write(&MARKED);
-        if marked.len() == marked.capacity() {
-            marked.retain(|_, text| text.strong_count() > 0);
-            let live = marked.len();
-            marked.reserve(live);
-        }
-        marked.insert(text.as_ptr().addr(), Arc::downgrade(&text));
-    }
-    Value::Str(text)
+    let text = value.as_str().unwrap_or_default();
+    Value::Str(if is_marked(value) && needs_mark(text) {
+        SharedStr::verbatim(text)
+    } else {
+        text.into()
+    })
 }
 
 /// Converts a string of data to a template's string, keeping its mark.
-pub(crate) fn string_from_data(text: Arc<str>) -> JinjaValue {
-    if needs_mark(&text) && read(&MARKED).contains_key(&text.as_ptr().addr()) {
+pub(crate) fn string_from_data(text: &SharedStr) -> JinjaValue {
+    if text.is_verbatim() {
         JinjaValue::from_safe_string(text.to_string())
     } else {
-        JinjaValue::from(text)
+        JinjaValue::from(text.to_arc())
     }
 }

@@ -69,7 +69,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 /// Parses a string or integer as an IP address or network; `None` if it is neither.
 fn parse_address(value: &Value) -> Option<Address> {
     match value {
-        Value::Int(_) | Value::Str(_) => Address::parse(&value.to_string()),
+        Value::Int(_) | Value::BigInt(_) | Value::Str(_) => Address::parse(&value.to_string()),
         _ => None,
     }
 }

@@ -69,9 +69,7 @@ fn check_math_result(result: f64, operands: [f64; 2]) -> Result<Value, Error> {
 /// Converts a value to `f64`. Fails for anything but a number, including numeric strings.
 fn require_number(value: &Value) -> Result<f64, Error> {
     match value {
-        Value::Str(_) if value.as_big_integer().is_none() => {
-            Err(template_error(format!("expected a number, not the string {value}")))
-        }
+        Value::Str(_) => Err(template_error(format!("expected a number, not the string {value}"))),
         other => to_float(other)
             .ok_or_else(|| template_error(format!("expected a number, not {}", other.type_name()))),
     }
@@ -95,7 +93,7 @@ fn to_int(value: &Value, call: &Call) -> Result<Value, Error> {
     let integer = match value {
         Value::Int(_) => return Ok(value.clone()),
         Value::Float(float) => integers::from_float(*float),
-        Value::Str(text) if value.as_big_integer().is_none() => integers::try_parse(text, base)?
+        Value::Str(text) => integers::try_parse(text, base)?
             .or_else(|| to_float(value).and_then(integers::from_float)),
         other => integers::from_data(other),
     };

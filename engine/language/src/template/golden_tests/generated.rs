@@ -1,4 +1,4 @@
-//! Templates from the generator in `tests/expressions`, with the answers that ansible-core gave.
+//! Templates from the generator in `tests/comparisons/expressions`, with the answers that ansible-core gave.
 
 use super::{MapScope, template_node};
 use crate::core_version::{self, CoreVersion};
@@ -9,13 +9,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 
-const VARIABLES: &str = include_str!("../../../../../tests/expressions/variables.json");
-const RECORDED: &str = include_str!("../../../../../tests/expressions/recorded.jsonl");
+const VARIABLES: &str = include_str!("../../../../../tests/comparisons/expressions/variables.json");
+const RECORDED: &str = include_str!("../../../../../tests/comparisons/expressions/recorded.jsonl");
 
 /// Writes a value with its type, as `canonical` in `reference.py` does.
 fn canonical(value: &Value) -> String {
     match value.reveal() {
-        Value::Str(text) if value.as_big_integer().is_none() => {
+        Value::Str(text) => {
             format!("'{}'", byte_text::to_raw_bytes(text).escape_ascii())
         }
         Value::List(items) => {

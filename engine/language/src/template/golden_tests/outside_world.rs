@@ -79,7 +79,7 @@ fn the_template_lookup_names_the_owner_of_the_file() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("header.j2"), "{{ 'by ' + template_uid }}").unwrap();
     let scope = data_scope([("folder", Value::from(directory.path().display().to_string()))]);
-    let owner = crate::unstable::user_name(rustix::process::geteuid().as_raw());
+    let owner = crate::template::user_name(rustix::process::geteuid().as_raw());
     assert_renders_to("{{ lookup('template', 'header.j2') }}", &scope, &format!("by {owner}"));
 }
 

@@ -47,7 +47,8 @@ fn decrypted_values_are_recorded() {
 
 #[test]
 fn encrypted_variables_open_with_the_password_of_a_filter_alone() {
-    let secret = crate::vault::VaultPassword { id: "default".into(), password: b"p".to_vec() };
+    let secret =
+        crate::vault::VaultPassword { id: "default".into(), password: b"p".to_vec(), source: None };
     let ciphertext = crate::vault::encrypt(b"plain", &secret).unwrap();
     let text = ciphertext.lines().map(|l| format!("  {l}\n")).collect::<String>();
     let scope =

@@ -83,8 +83,11 @@ fn variables_derived_from_unknowns_stay_unknown() {
 
 #[test]
 fn unknown_values_leave_gaps_in_strings() {
-    let render_partial =
-        |text: &str| Templates::new().render_partial(&template_node(text), &scope_with_unknowns());
+    let render_partial = |text: &str| {
+        Templates::new()
+            .render_with_gaps(&template_node(text), &scope_with_unknowns())
+            .map(|text| text.to_string())
+    };
     for (text, wanted) in [
         ("port={{ u }}\nhost={{ k }}\n", Some("port=(known after apply)\nhost=known\n")),
         ("{{ r.stdout | upper }} {{ k }}", Some("(known after apply) known")),
@@ -169,14 +172,17 @@ fn unknown_values_leave_gaps_in_strings() {
         ("{{ u }} {% set x %}{{ s }}{% endset %}{{ x }}", "(known after apply) (sensitive)"),
     ] {
         assert_eq!(
-            Templates::new().render_partial(&template_node(text), &scope).as_deref(),
+            Templates::new()
+                .render_with_gaps(&template_node(text), &scope)
+                .map(|text| text.to_string())
+                .as_deref(),
             Some(wanted),
             "a secret is not shown: {text}"
         );
     }
     let secret_in_macro = template_node("{{ u }} {% macro m() %}{{ s }}{% endmacro %}{{ m() }}");
     assert_eq!(
-        Templates::new().render_partial(&secret_in_macro, &scope),
+        Templates::new().render_with_gaps(&secret_in_macro, &scope).map(|text| text.to_string()),
         None,
         "nor one that a macro takes along"
     );

@@ -87,7 +87,7 @@ pub(crate) fn read_bytes(
     let path =
         find_file(request, name, kind)?.ok_or_else(|| not_found_error(request, name, kind))?;
     if kind != "templates" {
-        planned::unstable::require_unaffected(&path).map_err(|why| taint::unknown_error(&why))?;
+        planned::require_unaffected(&path).map_err(|why| taint::unknown_error(&why))?;
     }
     let bytes = crate::files::inputs::read(&path)
         .map_err(|e| template_error(format!("cannot read {}: {e}", path.display())))?;
@@ -248,7 +248,7 @@ fn fileglob(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
                 found.transpose()?.unwrap_or_default()
             }
         };
-        if let Some(step) = planned::unstable::opaque_step().filter(|_| found.is_empty()) {
+        if let Some(step) = planned::opaque_step().filter(|_| found.is_empty()) {
             return Err(taint::unknown_error(&format!("{term}, which {step} may create")));
         }
         out.extend(found.iter().map(|p| absolute_path_value(p)));
@@ -266,8 +266,7 @@ fn filetree(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for name in request.term_strings() {
         if let Some(root) = find_file(request, &name, "files")? {
-            planned::unstable::require_unaffected(&root)
-                .map_err(|why| taint::unknown_error(&why))?;
+            planned::require_unaffected(&root).map_err(|why| taint::unknown_error(&why))?;
             walk_filetree(&root, &root, &is_excluded, &mut out)?;
         }
     }

@@ -115,8 +115,8 @@ fn fetch(settings: &LookupOptions<'_>, target_url: &str) -> Result<Vec<u8>, Erro
     }
     .with_urllib_trust();
     let response = http::send_request(&http_request).map_err(|error| match error {
-        http::HttpError::Request(reason) => lookup_error(format!("<urlopen error {reason}>")),
-        transfer_error @ http::HttpError::Broken { .. } => lookup_error(transfer_error.to_string()),
+        http::HttpError::Broken { .. } => lookup_error(error.to_string()),
+        _ => lookup_error(format!("<urlopen error {}>", error.reason())),
     })?;
     match response.status {
         Some(status) if status >= 300 => {

@@ -132,7 +132,7 @@ pub(crate) fn evaluate_template(
                 && frame.is_user_written(produced)
             {
                 true => evaluate_condition(
-                    &Node::new(node.place().clone(), Data::Str(produced.clone())),
+                    &Node::new(node.place().clone(), Data::Str(produced.to_arc())),
                     frame,
                 ),
                 false => Err(Box::new(untrusted_error(produced, node))),
@@ -251,7 +251,7 @@ fn not_boolean_error(value: &Value) -> Diagnostic {
         Value::List(_) | Value::Map(_) => {
             error.hint("add `| length > 0` to test whether it is non-empty")
         }
-        Value::Int(_) | Value::Float(_) => {
+        Value::Int(_) | Value::BigInt(_) | Value::Float(_) => {
             error.hint("compare the number, e.g. `!= 0`, or add `| bool`")
         }
         Value::Null => error.hint("add `is not none`, or `| default(false)`"),

@@ -2,11 +2,10 @@
 
 use crate::locks::{read, write};
 use crate::python::datetime::{MICROS_PER_SECOND, strftime};
-use protocol::unstable::name_service::{self, Key};
+use protocol::name_service::{self, Key};
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Mutex;
-use std::sync::RwLock;
+use std::sync::{Mutex, RwLock};
 
 /// The process-wide template settings.
 #[derive(Debug, Clone, Default)]

@@ -207,6 +207,7 @@ pub(crate) fn to_int(value: &Value) -> Option<i64> {
 pub(crate) fn to_float(value: &Value) -> Option<f64> {
     match value {
         Value::Int(i) => Some(*i as f64),
+        Value::BigInt(digits) => digits.parse().ok(),
         Value::Bool(b) => Some(f64::from(u8::from(*b))),
         Value::Float(f) => Some(*f),
         Value::Str(s) => parse_float(s),

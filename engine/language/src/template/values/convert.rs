@@ -18,18 +18,19 @@ use std::sync::Arc;
 
 /// Converts data to a template value. Containers become new objects.
 pub(crate) fn to_jinja(value: Value) -> JinjaValue {
-    if value.as_big_integer().is_some()
-        && let Some(Ok(integer)) = integers::from_data(&value).map(integers::to_jinja)
-    {
-        return integer;
-    }
     match value {
         Value::Null => JinjaValue::from(()),
         Value::Bool(b) => JinjaValue::from(b),
         Value::Int(i) => JinjaValue::from(i),
         Value::Float(f) => JinjaValue::from(f),
-        Value::Str(_) if let Some(temporal) = datetime::from_data(&value) => temporal,
-        Value::Str(s) => verbatim::string_from_data(s),
+        // An integer beyond the size limit stays usable as its digits.
+        Value::BigInt(ref digits) => integers::from_data(&value)
+            .and_then(|integer| integers::to_jinja(integer).ok())
+            .unwrap_or_else(|| digits.clone().into()),
+        Value::Temporal(ref temporal) => {
+            datetime::from_data(&value).unwrap_or_else(|| (*temporal.text).into())
+        }
+        Value::Str(s) => verbatim::string_from_data(&s),
         Value::Unknown(label) => taint::unknown_value(&label),
         v @ (Value::List(_) | Value::Map(_) | Value::Secret(_)) => {
             LazyValue::Data(v).resolve(None).value()

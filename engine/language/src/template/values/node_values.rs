@@ -18,9 +18,9 @@ pub(crate) fn unrendered_value(node: &Node) -> Value {
         Data::Bool(b) => Value::Bool(*b),
         Data::Int(i) => Value::Int(*i),
         Data::Float(f) => Value::Float(*f),
-        Data::Str(s) | Data::Vault(s) => Value::Str(s.clone()),
+        Data::Str(s) | Data::Vault(s) => Value::Str(s.clone().into()),
         Data::Exact(s) => {
-            let (exact, text) = (datetime::parse_exact_scalar(s), || Value::Str(s.clone()));
+            let (exact, text) = (datetime::parse_exact_scalar(s), || Value::Str(s.clone().into()));
             datetime::as_temporal(&exact)
                 .map(Temporal::to_data)
                 .or_else(|| Value::parse_integer(&exact.to_string()))
@@ -41,7 +41,7 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
         return value;
     }
     if let Value::Str(text) = &value {
-        frame.engine().vault().record_secret(text.clone());
+        frame.engine().vault().record_secret(text.to_arc());
     }
     value.into_secret()
 }
@@ -50,7 +50,7 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
 /// a tolerant process, a string that cannot be decrypted is unknown.
 pub(crate) fn decrypt_value(text: &str, node: &Node, frame: &Frame) -> Result<Value> {
     match frame.engine().vault().decrypt_string(text, node.place()) {
-        Ok(plain) => Ok(Value::Str(plain).into_secret_with_ciphertext(text.into())),
+        Ok(plain) => Ok(Value::Str(plain.into()).into_secret_with_ciphertext(text.into())),
         Err(_) if offline::is_tolerant() => {
             let ciphertext: String = text.split_whitespace().collect();
             let identity = Identity::of_input(&describe_secret(node), ciphertext.as_bytes());

@@ -4,7 +4,7 @@
 use crate::source::Source;
 use libyaml_safer::{EventData, Parser};
 use protocol::value::Value;
-use services::sops::unstable::DecryptedFile;
+use services::sops::decrypted_file::DecryptedFile;
 use std::collections::BTreeMap;
 
 const ENCRYPTED_PREFIX: &str = "ENC[AES256_GCM,";

@@ -3,9 +3,8 @@
 
 use contract::module::Module;
 use modules::registry::MODULES;
-use protocol::arguments::{Argument, choice_index};
+use protocol::arguments::{Argument, Support, choice_index};
 use protocol::hash_map::HashMap;
-use protocol::unstable::Support;
 use protocol::value::Map;
 use std::sync::{LazyLock, OnceLock};
 

@@ -206,7 +206,7 @@ fn build_data<'a>(
         for task in &play.tasks {
             let number = tasks.len();
             let TaskLabel { name, location } = outline.task_label(task);
-            let role = task.role_and_name().0.map(escape::escape_single_line);
+            let role = task.role.as_deref().map(escape::escape_single_line);
             tasks.push(Task {
                 name,
                 role,
@@ -223,7 +223,7 @@ fn build_data<'a>(
                 for (index, line) in lines.into_iter().enumerate() {
                     let change = index.checked_sub(first_change).filter(|_| !row.failed);
                     let is_drift =
-                        overview.annotations.is_drift(play_number, number - first, host, change);
+                        overview.document.is_drift(play_number, number - first, host, change);
                     let (at, _) =
                         rows.insert_full(serde_json::to_string(&line).unwrap_or_default());
                     delegates_by_row.extend(row.delegate.as_deref().map(|name| (at, name)));

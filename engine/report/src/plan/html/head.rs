@@ -91,7 +91,7 @@ fn group_table(overview: &Overview<'_>) -> String {
 
 /// Renders the results of rules such as `--fail-on`, with rejections first.
 fn render_verdicts(overview: &Overview<'_>) -> String {
-    let mut verdicts: Vec<_> = overview.annotations.verdicts.iter().collect();
+    let mut verdicts: Vec<_> = overview.document.verdicts.iter().collect();
     verdicts.sort_by_key(|verdict| verdict.passed);
     let mut items = Vec::new();
     for verdict in verdicts {
@@ -106,7 +106,7 @@ fn render_verdicts(overview: &Overview<'_>) -> String {
         }
         items.push(item);
     }
-    let is_rejected = overview.annotations.is_rejected();
+    let is_rejected = overview.document.is_rejected();
     panel("rules", if is_rejected { "Rejected by rules" } else { "Rules" }, is_rejected, &items)
 }
 

@@ -30,7 +30,6 @@ pub struct TaskTimings {
 
 impl TaskTimings {
     /// Returns the name of each task on each host.
-    #[doc(hidden)]
     pub fn task_names(&mut self) -> impl Iterator<Item = &mut String> {
         self.lanes.iter_mut().flat_map(|lane| &mut lane.spans).map(|span| &mut span.0)
     }
@@ -63,7 +62,7 @@ impl Timeline {
 
 impl Observer for Timeline {
     /// Returns false, because the return values of tasks are not needed.
-    fn is_curious(&self) -> bool {
+    fn needs_return_values(&self) -> bool {
         false
     }
 

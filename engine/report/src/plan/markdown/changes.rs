@@ -49,8 +49,8 @@ pub(super) fn render<'a>(
             continue;
         }
         let mut add = |number: Option<usize>, text: String, general: String, affects_service| {
-            let is_drift = overview.annotations.is_drift(play_index, task_index, host, number);
-            let assumption = overview.annotations.assumptions.get(&play_index).map(String::as_str);
+            let is_drift = overview.document.is_drift(play_index, task_index, host, number);
+            let assumption = overview.document.assumptions.get(&play_index).map(String::as_str);
             let key =
                 Key { text: general, delegate: row.delegate.as_deref(), is_drift, assumption };
             let new = || Line { text, hosts: IndexSet::new(), affects_service };
@@ -83,7 +83,7 @@ pub(super) fn render<'a>(
     let mut last_assumption = None;
     let item = |(key, line): (&Key<'a>, &Line<'_>)| {
         let is_placeholder =
-            |host: &&str| overview.annotations.placeholder_hosts.iter().any(|it| it == host);
+            |host: &&str| overview.document.placeholder_hosts.iter().any(|it| it == host);
         let hosts = if key.assumption.is_some() && line.hosts.iter().all(is_placeholder) {
             String::new()
         } else {

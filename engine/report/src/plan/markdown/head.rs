@@ -33,8 +33,8 @@ pub(super) fn write<'a>(
         (false, false) => "\n#### Other changes\n\n",
         (false, true) => "\n#### Changes\n\n",
     };
-    let is_rejected = overview.annotations.is_rejected();
-    let verdicts = render_verdicts(&overview.annotations.verdicts, block_budget);
+    let is_rejected = overview.document.is_rejected();
+    let verdicts = render_verdicts(&overview.document.verdicts, block_budget);
     let (rejections, passes) =
         if is_rejected { (verdicts, String::new()) } else { (String::new(), verdicts) };
     let blocks = [
@@ -92,12 +92,12 @@ pub(super) fn render_details(
 ) -> String {
     let mut blocks = vec![render_origin(overview), group_table(overview)];
     if let Some((share, causes)) = outline.certainty.summarize(format_task_label)
-        && !overview.annotations.is_diff
+        && !overview.document.is_diff
     {
         let causes: Vec<String> = causes.iter().map(|line| format!("- {line}\n")).collect();
         blocks.push(format!("\n{share}\n\n{}", causes.concat()));
     }
-    blocks.extend(overview.annotations.allowance().map(|lines| format!("\n{}\n", lines.join(" "))));
+    blocks.extend(overview.document.allowance().map(|lines| format!("\n{}\n", lines.join(" "))));
     let body = fit::join_items(&blocks, max_bytes);
     if body.is_empty() {
         return body;
@@ -233,14 +233,14 @@ fn render_notes(overview: &Overview<'_>) -> Vec<String> {
         ));
     }
     if let Some(message) =
-        leftovers::undeclared_message(&plan.left).filter(|_| !overview.annotations.is_diff)
+        leftovers::undeclared_message(&plan.left).filter(|_| !overview.document.is_diff)
     {
         notes.push(format!("\n{}\n", escape_inline(&message)));
     }
     if let Some(reboots) = overview.describe_reboots() {
         notes.push(format!("\n> This plan {}\n", escape_inline(&reboots)));
     }
-    for restart in &overview.annotations.simultaneous_restarts {
+    for restart in &overview.document.simultaneous_restarts {
         notes.push(format!("\n> This plan {}\n", super::format_message(&restart.to_string())));
     }
     for rollout in rolling_update::find_rollouts(plan) {

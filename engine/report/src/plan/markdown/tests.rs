@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::plan::text;
-use plan::annotations::{Annotations, Base};
+use plan::document::{Base, PlanDocument};
 use plan::event::{Changed, Status};
 use plan::{PlannedField, PlannedPlay};
 use protocol::value::Value;
@@ -43,6 +43,7 @@ fn plan(hosts: &[String], diff: &str) -> Plan {
     };
     let task = PlannedTask {
         name: "<b>Write*".into(),
+        role: None,
         module: "copy".into(),
         place: "site.yaml:3".into(),
         path: "1/site.yaml:3".into(),
@@ -208,11 +209,11 @@ fn drift_is_listed_apart_from_the_changes_of_the_commit() {
     let mut removal = row.changes[0].clone();
     (removal.action, removal.name, removal.fields) = (Action::Delete, "/stray".into(), Vec::new());
     row.changes.push(removal);
-    let mut annotations = Annotations::default();
-    annotations.mark_drift(0, 0, "a1", Some(1));
-    annotations.base = Some(Base::new("main".into(), "0123456789abcdef".into()));
+    let mut document = PlanDocument::default();
+    document.mark_drift(0, 0, "a1", Some(1));
+    document.base = Some(Base::new("main".into(), "0123456789abcdef".into()));
     let mut overview = Overview::of_plan(&plan);
-    overview.annotations = &annotations;
+    overview.document = &document;
 
     let comment = render_overview(&overview, 65_000);
     assert!(comment.contains("- **remove** file `/stray`, as drift\\\n  on a1 — "), "{comment}");

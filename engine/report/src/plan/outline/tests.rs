@@ -184,6 +184,7 @@ fn absolute_paths_are_shown_relative_to_the_project() {
     let plan = |places: &[&str]| {
         let task = |location: &&str| PlannedTask {
             name: String::new(),
+            role: None,
             module: String::new(),
             place: (*location).to_owned(),
             path: Default::default(),

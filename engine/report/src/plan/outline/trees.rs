@@ -2,7 +2,7 @@
 
 use plan::PlannedChange;
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::collections::HashMap;
 use std::path::Path;
 use terminal::plural::pluralize;

@@ -5,7 +5,7 @@ use crate::plan::rendered::{Block, Line, Rendered, Sign};
 use crate::plan::resource::{self, ResourceLine};
 use plan::{PlannedChange, PlannedResult, PlannedTask};
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::fmt::Write;
 use terminal::escape::{escape_multiline, escape_single_line};
 

@@ -19,7 +19,7 @@ pub(super) fn write<'a>(
     style: Style,
     unlisted: Option<String>,
 ) {
-    let (plan, paint, is_diff) = (overview.plan, style.paint, overview.annotations.is_diff);
+    let (plan, paint, is_diff) = (overview.plan, style.paint, overview.document.is_diff);
     for rollout in rolling_update::find_rollouts(plan) {
         write_rollout(out, &rollout, style);
     }
@@ -41,7 +41,7 @@ pub(super) fn write<'a>(
         let text = describe_destruction(&change, if style.all { usize::MAX } else { MAX_NAMED });
         write_indented(out, &text, |text| paint.red(text), style);
     }
-    for restart in &overview.annotations.simultaneous_restarts {
+    for restart in &overview.document.simultaneous_restarts {
         write_indented(out, &restart.to_string(), |text| paint.yellow(text), style);
     }
     if let Some(sentence) = below_title {
@@ -100,11 +100,10 @@ fn write_explanations<'a>(
         write_prose(out, &share);
         causes.iter().for_each(|cause| write_indented(out, cause, str::to_owned, style));
     }
-    if let Some(commits) = overview.extras.and_then(|extras| extras.commits.describe()) {
+    if let Some(commits) = overview.document.commits.describe() {
         write_prose(out, &escape_single_line(&commits));
     }
-    if let Some(lines) =
-        overview.annotations.allowance().filter(|_| overview.plan.totals().has_work())
+    if let Some(lines) = overview.document.allowance().filter(|_| overview.plan.totals().has_work())
     {
         write_prose(out, &lines.join("\n"));
     }

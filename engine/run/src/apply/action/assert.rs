@@ -191,6 +191,7 @@ fn scalar_node(value: &Value, location: &SourceLocation) -> Node {
         Value::Null => Data::Null,
         Value::Bool(flag) => Data::Bool(*flag),
         Value::Int(number) => Data::Int(*number),
+        Value::BigInt(_) | Value::Temporal(_) => Data::Exact(value.to_string().into()),
         other => Data::Str(other.to_string().into()),
     };
     Node::new(location.clone(), data)

@@ -124,7 +124,7 @@ pub(crate) async fn fetch(
     returns.insert("remote_checksum".into(), checksum.into());
     returns.insert("remote_md5sum".into(), Value::Null);
     let action = if local_digests.is_some() { Action::Update } else { Action::Create };
-    let change = Change::new(action, "fetched file", path.display().to_string());
+    let change = Change::new(action, protocol::kind::Kind::FetchedFile, path.display().to_string());
     let source_mode = first_response.returns.get("mode").and_then(Value::as_int);
     let mode = mode_of_copy(&path, source_mode.map_or(0o600, |mode| (mode & 0o777) as u32));
     if applies_all_changes(ctx, scope)? {
@@ -165,7 +165,7 @@ pub(crate) async fn fetch(
     } else if size <= CHUNK_BYTES {
         returns.insert("md5sum".into(), digest::hex("md5", &chunk).into());
         planned::record_file(&path, chunk, scope.hidden || is_secret);
-        planned::unstable::record_mode(&path, mode);
+        planned::record_mode(&path, mode);
     } else {
         planned::mark_content_unknown(&path, &format!("the task `{}`", ctx.task_info.name));
     }
@@ -199,7 +199,7 @@ fn mode_of_copy(path: &Path, source_mode: u32) -> u32 {
     match path.metadata().map(|existing| existing.mode() & 0o7777) {
         Ok(mode) if mode & !source_mode & 0o004 != 0 => mode & (source_mode | 0o700),
         Ok(mode) => mode,
-        Err(_) => (source_mode | 0o600) & !host::unstable::umask(),
+        Err(_) => (source_mode | 0o600) & !host::files::umask(),
     }
 }
 

@@ -11,8 +11,8 @@ use crate::vars::HostScope;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::arguments::FromValue;
-use protocol::messages::Status;
 use protocol::value::{Map, Value};
+use protocol::wire::Status;
 
 /// What a node has said about one of its files.
 enum Answer {

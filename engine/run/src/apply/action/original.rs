@@ -17,9 +17,9 @@ use modules::registry;
 use plan::compare::ARGUMENTS_FIELD;
 use playbook::library::originals::Original;
 use protocol::change::{Change, Field};
-use protocol::model::kind::Kind;
-use protocol::unstable::withheld::withhold_field;
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
+use protocol::withheld::withhold_field;
 pub(super) use selection::{Selection, report, select};
 
 pub(super) async fn run(

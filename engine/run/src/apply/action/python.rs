@@ -14,12 +14,12 @@ use crate::apply::run::redaction::Redactor;
 use crate::vars::prediction::must_not_execute;
 use crate::vars::{HostScope, RoleInstance};
 use language::diagnostic::Result;
-use language::plugins::{ActionOperation, Plugin, PluginRequest};
-use language::unstable::blocking_unknown;
+use language::plugins::{ActionOperation, Plugin, PluginRequest, blocking_unknown};
 use plan::event::{Changed, Status};
 use playbook::{is_builtin_module, library, short_name, unknown_module_error};
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
 use std::sync::mpsc;
 use tokio::sync::mpsc::unbounded_channel;
@@ -67,7 +67,7 @@ async fn run_plugin(
 ) -> Result<ActionResult> {
     let name = plugin.name.clone();
     if let Some(cause) = args.values().find_map(Value::first_unknown) {
-        let change = Change::new(Action::Run, "action", name);
+        let change = Change::new(Action::Run, Kind::Action, name);
         return Ok(ActionResult {
             changes: vec![change],
             ..ActionResult::unknown(ctx.wait_for_unknown("depends on", cause))
@@ -273,7 +273,7 @@ impl PluginState {
         name: &str,
         result: Result<Value>,
     ) -> Result<ActionResult> {
-        let generic_changes = || vec![Change::new(Action::Run, "action", name)];
+        let generic_changes = || vec![Change::new(Action::Run, Kind::Action, name)];
         if let Some(reason) = self.unknown_reason {
             let changes = if self.changes.is_empty() { generic_changes() } else { self.changes };
             let action_result = ActionResult { changes, ..ActionResult::unknown(reason) };

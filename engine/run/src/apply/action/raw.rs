@@ -3,10 +3,9 @@
 use crate::apply::context::TaskContext;
 use crate::apply::context::duration::checked_duration;
 use crate::apply::module::check_mode::{applies_all_changes, runs_in_check_mode};
-use crate::apply::module::mark_changes_unknown;
 use crate::apply::module::request::working_directory;
-use crate::apply::module::resumed_checks;
 use crate::apply::module::target::resolve_target;
+use crate::apply::module::{mark_changes_unknown, resumed_checks};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
@@ -40,7 +39,7 @@ pub(crate) async fn raw(
     let redactor = Redactor::for_task(args, &[], ctx.run.templates.vault())
         .with_known(ctx.run.host_secrets.sent_to(ctx.host));
     let line = command_line.reveal().to_string();
-    let change = Change::new(Action::Run, "command", redacted_line);
+    let change = Change::new(Action::Run, protocol::kind::Kind::Command, redacted_line);
     let mut returns = Map::default();
     if runs_in_check_mode(ctx, scope)? {
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });

@@ -2,9 +2,8 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::check_mode::applies_all_changes;
-use crate::apply::module::journal;
-use crate::apply::module::resumed_checks;
 use crate::apply::module::target::resolve_target;
+use crate::apply::module::{journal, resumed_checks};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
@@ -12,6 +11,7 @@ use language::diagnostic::Result;
 use plan::event::{Changed, Status};
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
 use std::time::{Duration, Instant};
 use transport::{Connection, ConnectionKind};
@@ -106,7 +106,7 @@ pub(crate) async fn reboot(
     args: &Map,
 ) -> Result<ActionResult> {
     let options = RebootArgs::of(args);
-    let change = Change::new(Action::Run, "host", "reboot");
+    let change = Change::new(Action::Run, Kind::Host, "reboot");
     let (target, step) =
         (resolve_target(ctx, scope)?, journal::build_step(ctx, scope, "reboot", args)?);
     if let Some(response) = journal::resumed_result(ctx, &target, step.as_deref()).await {
@@ -117,7 +117,7 @@ pub(crate) async fn reboot(
             Map::from_iter([("rebooted".into(), true.into()), ("elapsed".into(), 0.into())]);
         return Ok(ActionResult {
             changed: Changed::Yes,
-            resumed_step: response.earlier,
+            resumed_step: response.interrupted_state,
             delegate: target.delegate,
             ..ActionResult::ok(returns)
         });

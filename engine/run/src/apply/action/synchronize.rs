@@ -12,7 +12,7 @@ use language::diagnostic::Result;
 use plan::event::Status;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
 use transport::{Become, ConnectionKind, remote_shell_command};
 
@@ -120,7 +120,7 @@ async fn adjust_for_planned_destination(
 ) -> Result<()> {
     let creates_dest = |change: &&mut Change| {
         change.action == Action::Create
-            && Kind::of(&change.kind) == Kind::Directory
+            && change.kind.get() == Kind::Directory
             && change.name == dest
     };
     let Some(change) = result.changes.iter_mut().find(creates_dest) else { return Ok(()) };
@@ -135,7 +135,7 @@ async fn adjust_for_planned_destination(
     let exists =
         stat_result.returns.get("stat").and_then(Value::as_map).and_then(|stat| stat.get("exists"));
     if exists != Some(&Value::Bool(false)) {
-        let update = Change::new(Action::Update, "directory", dest);
+        let update = Change::new(Action::Update, Kind::Directory, dest);
         let add_field = |update: Change, name: &&str| {
             update.field(name, Value::unknown("an earlier task"), "(as the source has it)")
         };
@@ -159,7 +159,7 @@ async fn mark_destination_unknown(
     let existing_files = result
         .changes
         .iter()
-        .filter(|change| Kind::of(&change.kind) == Kind::File && change.action != Action::Create);
+        .filter(|change| change.kind.get() == Kind::File && change.action != Action::Create);
     for path in existing_files
         .map(|change| change.name.clone())
         .chain([format!("{}/", dest.trim_end_matches('/'))])

@@ -5,8 +5,7 @@ use crate::vars::HostScope;
 use language::diagnostic::Result;
 use language::locks::lock;
 use language::yaml::{Data, Node};
-use protocol::messages::PendingHandler;
-use protocol::wire::{Notifier, Request};
+use protocol::wire::{Notifier, PendingHandler, Request};
 use std::sync::Arc;
 
 impl TaskContext<'_> {

@@ -2,7 +2,7 @@
 
 use super::TaskContext;
 use crate::vars::HostScope;
-use host::unstable::{EnvironmentValues, LoopItem, TaskSource};
+use host::ledger::{EnvironmentValues, LoopItem, TaskSource};
 use language::diagnostic::Result;
 use language::locks::lock;
 use plan::event::{Changed, Status, TaskResult};
@@ -37,7 +37,6 @@ impl TaskContext<'_> {
             && is_recognisable
             && result.changed != Changed::No
             && options.prune.is_some()
-            && !options.lists_as_released
             && !selects_plays
         {
             self.record_unevaluated();
@@ -139,7 +138,7 @@ impl TaskContext<'_> {
             includes,
             loop_item: self.describe_item(item, scope.hidden),
             environment_values: EnvironmentValues::find(
-                language::unstable::read_environment_variables(),
+                language::environment::read_variables(),
                 args,
                 environment,
             ),

@@ -7,7 +7,7 @@ use crate::graph::Step;
 use crate::graph::check::has_template;
 use crate::graph::compile::include_search::IncludeSearch;
 use crate::vars::HostScope;
-use language::diagnostic::Diagnostic;
+use language::diagnostic::{Cause, Diagnostic};
 use language::locks::lock;
 use language::yaml::Node;
 use playbook::Loader;
@@ -91,6 +91,7 @@ pub(crate) fn missing_handler_error(batch: &Batch, name: &str, node: &Node) -> D
     let lists = "either the main handlers list nor in the listening handlers list";
     Diagnostic::input(format!("no handler is called `{name}` or listens to it"))
         .at(node.place())
+        .caused_by(Cause::MissingFile)
         .with_ansible_message(format!("The requested handler '{name}' was not found in {lists}"))
         .suggest_similar(name, names)
 }

@@ -61,25 +61,31 @@ fn build_task_info(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
         _ => None,
     };
     let explicit_name = rendered_name.filter(|n| !n.is_empty());
-    let name =
-        match (&step.context.role, explicit_name.is_none().then(included_role_name).flatten()) {
-            // This already includes the role name.
-            (_, Some(included_role_name)) => included_role_name,
-            (Some(role), None) => {
-                format!("{} : {}", role.name, explicit_name.as_ref().unwrap_or(&task.action.module))
-            }
-            (None, None) => explicit_name.unwrap_or_else(|| task.action.module.clone()),
-        };
+    let included_role_name = explicit_name.is_none().then(included_role_name).flatten();
+    // Ansible names an unnamed `include_role` only after the role that it includes.
+    let role = step
+        .context
+        .role
+        .as_ref()
+        .filter(|_| included_role_name.is_none())
+        .map(|role| role.name.clone());
+    let own_name =
+        included_role_name.or(explicit_name).unwrap_or_else(|| task.action.module.clone());
+    let name = match &role {
+        Some(role) => format!("{role} : {own_name}"),
+        None => own_name,
+    };
     run.observer.prepare_task(step.id, &step.context.tags);
     Arc::new(TaskInfo {
         id: step.id,
         name,
+        role,
         module: task.action.module.clone(),
         place: format!("{}:{}", task.place.source.path().display(), task.place.line),
         path: step.path.clone(),
         at: Some(task.place.clone()),
         handler: step.context.handler,
-        checks: step
+        is_check_mode: step
             .context
             .innermost_keyword("check_mode")
             .map_or(!run.mode.is_apply(), |node| run.is_known_true(node, &scope.template_scope())),

@@ -5,7 +5,6 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::review::{REFUSED_MESSAGE, Reviewer};
 use crate::vars::HostScope;
-use playbook::short_name;
 use protocol::change::Change;
 use std::sync::Arc;
 
@@ -15,8 +14,6 @@ use std::sync::Arc;
 pub(crate) struct Attempt {
     /// What the attempt acts on: a path, a name or a command line.
     pub(crate) subject: String,
-    /// True if the plan lets the task do anything to this subject, whatever its other arguments.
-    is_unrestricted: bool,
     /// Redacts the secrets in the task's arguments.
     redactor: Arc<Redactor>,
 }
@@ -36,14 +33,11 @@ impl TaskContext<'_> {
     /// Runs one attempt of the task, which acts on `subject`, under the reviewed plan.
     pub(crate) async fn run_reviewed<T>(
         &self,
-        scope: &HostScope,
         subject: String,
         redactor: Arc<Redactor>,
         attempt: impl Future<Output = T>,
     ) -> T {
-        let is_unrestricted =
-            self.reviewer(scope).is_some_and(|reviewer| reviewer.review().allows_subject(&subject));
-        ATTEMPT.scope(Attempt { subject, is_unrestricted, redactor }, attempt).await
+        ATTEMPT.scope(Attempt { subject, redactor }, attempt).await
     }
 
     /// Returns the reviewer of the task's changes, or `None` if they need no approval.
@@ -54,9 +48,6 @@ impl TaskContext<'_> {
         }
         let mut reviewer = self.run.reviewer(&self.task_info, self.host)?;
         if let Some(attempt) = Attempt::current() {
-            if attempt.is_unrestricted {
-                return None;
-            }
             reviewer.redactors.push(attempt.redactor);
         }
         reviewer.call = calls::current();
@@ -65,9 +56,6 @@ impl TaskContext<'_> {
         }
         reviewer.hidden = scope.hidden;
         reviewer.diff = self.evaluate_diff(scope);
-        reviewer.may_hide_changes = self.task.changed_when.is_some()
-            || modules::registry::traits(short_name(&self.task.action.module))
-                .returns_temporary_path;
         Some(reviewer)
     }
 

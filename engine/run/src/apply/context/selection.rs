@@ -9,7 +9,7 @@ use crate::vars::RoleInstance;
 use language::locks::{lock, read};
 use plan::event::{Changed, Status};
 use protocol::change::{Change, ResourcePattern};
-use protocol::messages::Response;
+use protocol::wire::Response;
 
 impl TaskContext<'_> {
     /// Returns the resources of the task's host that `--target` limits the run to, or `None` if
@@ -49,7 +49,7 @@ impl TaskContext<'_> {
     /// Converts the response to a request limited by `--target`, and records which targets matched.
     /// If none did, the result has no changes.
     pub(crate) fn targeted_result(&self, response: Response, target: &Target) -> ActionResult {
-        let matched_targets = response.met.clone();
+        let matched_targets = response.matched_targets.clone();
         let result = result_from_response(response, target.delegate.clone());
         if matched_targets.is_empty() {
             return ActionResult { changed: Changed::No, changes: Vec::new(), ..result };

@@ -3,7 +3,7 @@
 
 use super::record::MachineRecord;
 use crate::apply::run::Run;
-use host::unstable::PartSummary;
+use host::ledger::PartSummary;
 use language::locks::{lock, read};
 use protocol::ledger::TaskOwner;
 use transport::ConnectionKind;
@@ -36,7 +36,7 @@ impl Run {
         let cell = lock(&self.records.originals).entry(host.to_owned()).or_default().clone();
         let read_root = async || {
             let parts = self.read_record(host).await.ok()?.parts.into_iter();
-            parts.map(|part| part.summary.part).find(|part| part.location.is_some())
+            parts.map(|part| part.summary).find(|part| part.location.is_some())
         };
         let last_run = own.generations.iter().rfind(|run| run.host == host);
         cell.get_or_init(read_root).await.as_ref().zip(last_run).is_some_and(|(other, last_run)| {

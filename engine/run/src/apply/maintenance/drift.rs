@@ -9,19 +9,20 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use futures::future::BoxFuture;
-use host::ledger::{DriftReport, Query, TaskDrift};
-use host::unstable::{DriftScope, Generation, Leftover, matches_label};
+use host::ledger::{
+    DriftReport, DriftScope, Generation, Leftover, Query, TaskDrift, matches_label,
+};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use plan::event::{Changed, Event, Status, TaskResult};
 use protocol::change::{Action, Change, ResourcePattern};
-use protocol::messages::PendingHandler;
+use protocol::wire::PendingHandler;
 use serde::Serialize;
 use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 use std::sync::Arc;
 
 /// The change kind that represents a pending handler.
-pub const PENDING_HANDLER: &str = "handler";
+pub(crate) const PENDING_HANDLER: &str = protocol::kind::Kind::Handler.name();
 
 /// A host whose drift status is unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -97,7 +98,6 @@ impl Run {
     }
 
     /// Like `check_drift`, but also returns what earlier runs have left to do.
-    #[doc(hidden)]
     pub fn check_drift_and_work<'a>(
         &'a self,
         hosts: &'a [String],
@@ -160,7 +160,7 @@ impl Run {
     async fn read_host_drift(&self, host: &str, project: Option<&str>) -> Result<HostDrift> {
         let record = self.read_record(host).await?;
         let originals = self.cloned_deployments(&record).await;
-        let query = Query::DriftIn(DriftScope {
+        let query = Query::Drift(DriftScope {
             originals: originals.into_iter().map(|owner| owner.host).collect(),
             host: record.recorded_name.clone(),
             project: project.map(str::to_owned),
@@ -321,7 +321,7 @@ impl Run {
                 self.report_task_drift(host, task, &redactor);
             }
             for PendingHandler { handler, play, .. } in report.pending_handlers {
-                let change = Change::new(Action::Run, PENDING_HANDLER, &*handler);
+                let change = Change::new(Action::Run, protocol::kind::Kind::Handler, &*handler);
                 if is_reported(&change) {
                     let name = recorded_task_info(
                         "notified by an apply that did not run it",
@@ -434,7 +434,7 @@ fn is_superseded(
     project: &str,
 ) -> bool {
     let has_run = |part: &RecordPart, run: &Generation| {
-        part.summary.part.generations.iter().any(|own| own.id == run.id)
+        part.summary.generations.iter().any(|own| own.id == run.id)
     };
     let runs = || generations.iter().filter(|run| run.project == project);
     let Some(own) = runs().rfind(|run| has_run(part, run)) else { return false };
@@ -447,7 +447,7 @@ fn is_superseded(
                 .parts
                 .iter()
                 .filter(|other| has_run(other, run))
-                .flat_map(|other| &other.summary.part.deployments);
+                .flat_map(|other| &other.summary.deployments);
             is_later(run)
                 && run.has_changed
                 && !used

@@ -18,28 +18,28 @@ pub struct StoredHandlers {
 impl Run {
     /// Reads the pending handlers of every user that has a ledger on these hosts. Includes an error
     /// for each host or user that cannot be read.
-    #[doc(hidden)]
     pub fn read_pending_handlers<'a>(
         &'a self,
         hosts: &'a [String],
     ) -> BoxFuture<'a, Vec<Result<StoredHandlers>>> {
         Box::pin(async move {
             let (mut users, mut results) = (Vec::new(), Vec::new());
-            for (host, ledgers) in self.read_ledgers(hosts).await {
-                let ledgers = match ledgers {
-                    Ok(ledgers) => ledgers,
+            for record in self.read_records(hosts).await {
+                let record = match record {
+                    Ok(record) => record,
                     Err(error) => {
                         results.push(Err(error));
                         continue;
                     }
                 };
-                for user in &ledgers.unread_users {
-                    let summary = format!("cannot read the pending handlers of {user} on {host}");
+                for part in &record.unread {
+                    let summary = format!(
+                        "cannot read the pending handlers of {} on {}",
+                        part.user, record.host
+                    );
                     results.push(Err(Box::new(Diagnostic::new(Kind::Failed, summary))));
                 }
-                users.extend(
-                    ledgers.users.into_iter().map(|ledger| (ledger.content.user, ledger.login)),
-                );
+                users.extend(record.parts.into_iter().map(|part| (part.summary.user, part.login)));
             }
             let reads = users.into_iter().map(|(user, login)| self.read_user_handlers(user, login));
             results.extend(join_all(reads).await);
@@ -48,7 +48,6 @@ impl Run {
     }
 
     /// Removes these handlers from the host that stores them.
-    #[doc(hidden)]
     pub fn discard_handlers<'a>(&'a self, stored: &'a StoredHandlers) -> BoxFuture<'a, Result<()>> {
         let query = HandlerQuery::Remove(
             stored.notifications.iter().map(|entry| entry.pending.clone()).collect(),

@@ -4,8 +4,7 @@ use super::record::MachineRecord;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use futures::future::{BoxFuture, join_all};
-use host::ledger::Query;
-use host::unstable::{Adoption, Verdict};
+use host::ledger::{Adoption, Query, Verdict};
 use indexmap::IndexMap;
 use language::diagnostic::Result;
 use protocol::change::ResourcePattern;
@@ -104,7 +103,6 @@ impl Run {
     /// Lists the matching resources that the project manages on each host and did not create. With
     /// `reviewed`, makes the project the owner of those resources.
     /// With a `settlement`, lists or settles undecided resources instead.
-    #[doc(hidden)]
     pub fn adopt<'a>(
         &'a self,
         hosts: &'a [String],

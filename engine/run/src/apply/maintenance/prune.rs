@@ -29,11 +29,10 @@ use language::diagnostic::Result;
 use plan::event::{Changed, Event, Status, TaskInfo, TaskResult};
 use protocol::change::Change;
 use protocol::hash_map::HashMap;
+use protocol::kind::Kind;
 use protocol::ledger::TaskOwner;
-use protocol::model::kind::Kind;
 use protocol::protection::Protection;
-use protocol::wire::{Completion, Permission, Secrets};
-use remote::unstable::run_request;
+use protocol::wire::{Permission, Response, Secrets};
 use search::LedgerOrphans;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -75,7 +74,6 @@ fn grants_access(orphan: &Orphan) -> bool {
 
 impl Run {
     /// Returns true if a prune has kept resources that wait for the user's decision.
-    #[doc(hidden)]
     pub fn has_undecided_resources(&self) -> bool {
         self.pruning.has_undecided.load(Ordering::Relaxed)
     }
@@ -387,7 +385,7 @@ impl<'a> HostPruner<'a> {
         ledger: &LedgerOrphans,
         name: &TaskInfo,
         orphans: &[Orphan],
-    ) -> Result<Completion> {
+    ) -> Result<Response> {
         let (run, (connection, user)) = (self.run, &ledger.login);
         let owner = TaskOwner {
             project: run.options.project.clone().unwrap_or_default(),
@@ -414,14 +412,14 @@ impl<'a> HostPruner<'a> {
         run.keep_undo_data(self.host, Default::default(), &mut request);
         let _permit = run.limits.forks.acquire().await;
         let Some(mut reviewer) = run.reviewer(name, self.host) else {
-            return run_request(&run.remotes, connection, user.as_ref(), request).await;
+            return run.remotes.run_request(connection, user.as_ref(), request).await;
         };
         reviewer.redactors.push(ledger.redactor.clone());
         reviewer.restrict(&mut request, None);
         reviewer
             .await_with_review(
                 request.id,
-                run_request(&run.remotes, connection, user.as_ref(), request),
+                run.remotes.run_request(connection, user.as_ref(), request),
                 || async { true },
             )
             .await
@@ -433,16 +431,16 @@ impl<'a> HostPruner<'a> {
         &mut self,
         ledger: &LedgerOrphans,
         orphans: &[Orphan],
-        completion: Completion,
+        mut response: Response,
     ) -> TaskResult {
         // If the request failed, the response reports the failure instead.
-        let retained: Vec<KeptResource> = completion.ledger_answer().unwrap_or_default();
-        let Completion { mut response, undo_failure, .. } = completion;
+        let retained: Vec<KeptResource> = response.ledger_answer().unwrap_or_default();
+        let undo_failure = response.undo_failure.take();
         retained.iter().for_each(|retained| {
             self.record_leftover(&ledger.redactor, &orphans[retained.index], &retained.reason)
         });
         // The removal changed login access, which the lockout guard must verify.
-        if response.access {
+        if response.affects_access {
             self.run.access_changes.record(&ledger.login.0, ledger.login.1.as_ref());
         }
         for unreported in retained.iter().filter(|retained| retained.reason.is_empty()) {
@@ -513,7 +511,7 @@ impl<'a> HostPruner<'a> {
             .options
             .fingerprinter
             .as_ref()
-            .map(|sealer| sealer.fingerprint_changes(&result.changes, false))
+            .map(|fingerprinter| fingerprinter.fingerprint_changes(&result.changes, false))
             .unwrap_or_default();
         statistics::count_result(self.run, self.host, &name.module, &result);
         if self.run.mode.is_apply() {

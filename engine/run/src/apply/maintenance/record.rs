@@ -4,8 +4,7 @@ use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::records::queries::{Login, has_separate_state};
 use futures::future::BoxFuture;
-use host::ledger::{Query, Summary};
-use host::unstable::{DeploymentSummary, Generation, PartSummary};
+use host::ledger::{DeploymentSummary, Generation, PartSummary, Query};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::read;
@@ -29,7 +28,7 @@ pub(crate) struct MachineRecord {
 pub(crate) struct RecordPart {
     pub(crate) user: String,
     pub(crate) login: Login,
-    pub(crate) summary: Summary,
+    pub(crate) summary: PartSummary,
     /// True if this command would use the login anyway.
     is_own_login: bool,
 }
@@ -53,13 +52,13 @@ pub(crate) enum Relation {
 
 impl RecordPart {
     pub(super) fn is_in_home(&self, path: &Path) -> bool {
-        self.summary.part.home.as_ref().is_some_and(|home| path.starts_with(home))
+        self.summary.home.as_ref().is_some_and(|home| path.starts_with(home))
     }
 }
 
 impl MachineRecord {
     pub(super) fn summaries(&self) -> impl Iterator<Item = &PartSummary> {
-        self.parts.iter().map(|part| &part.summary.part)
+        self.parts.iter().map(|part| &part.summary)
     }
 
     /// Returns the host's deployments of one project, or of all.
@@ -263,9 +262,8 @@ impl Run {
         {
             return Ok(());
         }
-        let summary: Summary =
-            self.query_ledger(&login, &Query::Summary(record.host.clone())).await?;
-        let user = summary.part.user.clone();
+        let summary: PartSummary = self.query_ledger(&login, &Query::Summary).await?;
+        let user = summary.user.clone();
         if !record.has_part(&user) {
             record.parts.push(RecordPart { user, login, summary, is_own_login: false });
         }

@@ -11,26 +11,24 @@ use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::records::queries::Login;
-use crate::apply::run::records::undo::CHANGED_PASSWORD_REASON;
-use crate::apply::run::records::undo::{UndoScope, UndoTarget};
+use crate::apply::run::records::undo::{CHANGED_PASSWORD_REASON, UndoScope, UndoTarget};
 use crate::apply::task::statistics;
 use crate::vars::HostScope;
 use futures::future::{BoxFuture, join_all};
 use histories::HostHistory;
 use host::ledger::Query;
-use host::ledger::undo::{StepAnswer, StepRequest, UndoStep};
-use host::unstable::{Assessment, Holds, Rollout, StepContext};
+use host::ledger::undo::{
+    Assessment, Holds, Rollout, StepAnswer, StepContext, StepRequest, UndoStep,
+};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::{lock, read};
 use plan::event::{Changed, Status, TaskInfo, TaskResult};
 use protocol::change::Action;
+use protocol::kind::Kind as ResourceKind;
 use protocol::ledger::TaskOwner;
-use protocol::messages::PendingHandler;
-use protocol::model::kind::Kind as ResourceKind;
 use protocol::protection::Protection;
-use protocol::wire::{Completion, Permission};
-use remote::unstable::run_request;
+use protocol::wire::{PendingHandler, Permission, Response};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -463,12 +461,10 @@ impl<'a> HostUndo<'a> {
                     change.name
                 )));
             }
-            self.has_changed_service |= matches!(
-                ResourceKind::of(&change.kind),
-                ResourceKind::Unit | ResourceKind::Service
-            );
+            self.has_changed_service |=
+                matches!(change.kind.get(), ResourceKind::Unit | ResourceKind::Service);
             if change.action == Action::Create
-                && ResourceKind::of(&change.kind) == ResourceKind::User
+                && change.kind.get() == ResourceKind::User
                 && history.missing_users.contains(&change.name)
             {
                 let reason = "the account was removed; if its undo data remains, repeating the undo reverts them";
@@ -477,15 +473,15 @@ impl<'a> HostUndo<'a> {
             }
         }
         result.elapsed = started_at.elapsed();
-        if let Some(sealer) = &run.options.fingerprinter {
-            result.seals = sealer.fingerprint_changes(&result.changes, false);
+        if let Some(fingerprinter) = &run.options.fingerprinter {
+            result.seals = fingerprinter.fingerprint_changes(&result.changes, false);
         }
         statistics::count_result(run, &history.host, &task.module, &result);
         report_result(run, task, &history.host, result);
     }
 
     /// Sends one undo step to a user's agent, subject to the reviewed plan, if any.
-    async fn send(&self, task: &TaskInfo, login: &Login, step: UndoStep) -> Result<Completion> {
+    async fn send(&self, task: &TaskInfo, login: &Login, step: UndoStep) -> Result<Response> {
         let (run, host, (connection, user)) = (self.run, &self.history.host, login);
         let mut request = run.ledger_request(&self.query(step), Permission::Any);
         request.module = "undo".into();
@@ -494,11 +490,11 @@ impl<'a> HostUndo<'a> {
         run.keep_undo_data(host, self.rollout.waves.clone(), &mut request);
         let _permit = run.limits.forks.acquire().await;
         let Some(reviewer) = run.reviewer(task, host) else {
-            return run_request(&run.remotes, connection, user.as_ref(), request).await;
+            return run.remotes.run_request(connection, user.as_ref(), request).await;
         };
         reviewer.restrict(&mut request, None);
         let id = request.id;
-        let response = run_request(&run.remotes, connection, user.as_ref(), request);
+        let response = run.remotes.run_request(connection, user.as_ref(), request);
         reviewer.await_with_review(id, response, || async { true }).await
     }
 
@@ -508,20 +504,21 @@ impl<'a> HostUndo<'a> {
         &mut self,
         task: &TaskInfo,
         login: &'a Login,
-        Completion { mut response, answer, undo_failure, .. }: Completion,
+        mut response: Response,
     ) -> TaskResult {
         let (run, host) = (self.run, &self.history.host);
         // If there is no answer, the request has failed and its status says why.
-        let answer: StepAnswer = answer.and_then(|answer| answer.decode().ok()).unwrap_or_default();
+        let answer: StepAnswer =
+            response.answer.take().and_then(|answer| answer.decode().ok()).unwrap_or_default();
         for (label, reason) in answer.unrestored {
             self.not_undone.entry(reason).or_default().insert(label);
         }
         self.new_users.extend(answer.new_users.into_iter().map(|user| (login, user)));
         // The step changed login access, which the lockout guard must verify.
-        if response.access {
+        if response.affects_access {
             run.access_changes.record(&login.0, login.1.as_ref());
         }
-        run.check_undo_data(host, &task.name, undo_failure);
+        run.check_undo_data(host, &task.name, response.undo_failure.take());
         for warning in std::mem::take(&mut response.warnings) {
             run.warn(Diagnostic::input(format!("{host}: {warning}")));
         }

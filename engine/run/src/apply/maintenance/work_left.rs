@@ -2,8 +2,7 @@
 
 use super::record::MachineRecord;
 use crate::apply::run::records::commit::is_ancestor;
-use host::ledger::Commit;
-use host::unstable::{Generation, InventoryId, RevokedAccess, RunOutcome};
+use host::ledger::{Commit, Generation, InventoryId, RevokedAccess, RunOutcome};
 use indexmap::{IndexMap, IndexSet};
 use protocol::model::resource::ResourceId;
 use serde::Serialize;

@@ -11,7 +11,7 @@ use crate::apply::run::records::journal::WaveMarker;
 use crate::graph::{SectionKind, Step};
 use language::diagnostic::{Diagnostic, Result};
 use plan::event::{Changed, Status};
-use protocol::messages::JournalStep;
+use protocol::wire::JournalStep;
 
 const HINT: &str = "apply without `--resume`, which repeats the completed commands";
 

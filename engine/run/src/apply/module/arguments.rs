@@ -142,7 +142,7 @@ fn with_argument_context(error: Diagnostic, module: &str, argument: &str) -> Dia
 }
 
 /// Converts an argument error to a diagnostic that points at that argument in the playbook, or else
-/// at the action. Ansible's wording of the error (`familiar`, `said`) is carried over.
+/// at the action. Ansible's wording of the error (`ansible_message`) is carried over.
 pub(crate) fn argument_diagnostic(ctx: &TaskContext<'_>, error: ArgumentError) -> Box<Diagnostic> {
     let node = error
         .argument
@@ -151,7 +151,7 @@ pub(crate) fn argument_diagnostic(ctx: &TaskContext<'_>, error: ArgumentError) -
     let location = node.map_or(&ctx.task.action.place, |(_, node)| node.place());
     let mut diagnostic = Diagnostic::input(error.message).at(location);
     diagnostic.hints.extend(error.hint);
-    diagnostic.said = error.familiar;
+    diagnostic.ansible_message = error.ansible_message;
     Box::new(diagnostic)
 }
 

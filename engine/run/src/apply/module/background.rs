@@ -1,23 +1,22 @@
 //! `async`: runs tasks in the background on the host. They are either polled until they finish or
 //! left for `async_status`.
 
-use super::ContentDisplay;
 use super::arguments::argument_diagnostic;
 use super::environment::render_environment;
-use super::journal;
-use super::request::{send_request, send_with_journal_step};
+use super::request::{send_with_journal_step, start_job};
 use super::target::resolve_target;
+use super::{ContentDisplay, journal};
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};
 use crate::apply::run::connection_options::{Target, connection_variable};
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
-use host::processes::background::{ASYNC_WRAPPER_MODULE, DEFAULT_ASYNC_DIR};
+use host::processes::background::DEFAULT_ASYNC_DIR;
 use language::diagnostic::{Kind, Result};
 use plan::event::{Changed, Notice, Status};
 use protocol::change::{Action, Change};
-use protocol::messages::{JournalStep, Response};
 use protocol::value::{Map, Value};
+use protocol::wire::{JobSettings, JournalStep, Response};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -45,8 +44,8 @@ pub(crate) async fn run(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
-    module: &str,
-    args: Map,
+    (module, args): (&str, Map),
+    display: &ContentDisplay,
     (seconds, poll): (u64, f64),
 ) -> Result<ActionResult> {
     let result_step =
@@ -58,6 +57,8 @@ pub(crate) async fn run(
         journal::resumed_result(ctx, target, result_step.as_deref()).await.filter(is_finished)
     {
         redactor.redact_response(&mut response);
+        // The job's record belongs to the interrupted run.
+        ctx.record_unevaluated();
         return Ok(result_from_response(response, target.delegate.clone()));
     }
     // A job that nobody waits for is the usual way to reboot, or to restart the network, by command.
@@ -70,27 +71,14 @@ pub(crate) async fn run(
         ctx.run.keep_in_use(target);
     }
     let id = ctx.run.new_job_id();
-    let mut job_args = Map::default();
-    job_args.insert("jid".into(), id.as_str().into());
-    job_args.insert("folder".into(), async_dir(ctx, scope)?.into());
-    job_args.insert("seconds".into(), Value::Int(seconds.cast_signed()));
-    job_args.insert("module".into(), module.into());
-    job_args.insert(
-        "args".into(),
-        args.into_iter().map(|(k, v)| (k, v.reveal_deep())).collect::<Map>().into(),
-    );
-    let started = result_from_response(
-        send_request(
-            ctx,
-            scope,
-            target,
-            ASYNC_WRAPPER_MODULE,
-            job_args,
-            &ContentDisplay::default(),
-        )
-        .await?,
-        target.delegate.clone(),
-    );
+    let job = JobSettings {
+        id: id.clone(),
+        directory: async_dir(ctx, scope)?,
+        timeout_seconds: seconds,
+        is_awaited: poll > 0.0,
+    };
+    let response = start_job(ctx, scope, target, (module, args), display, &job).await?;
+    let started = result_from_response(response, target.delegate.clone());
     // A resumed run continues with the job that the interrupted run started.
     let id =
         started.returns.get("ansible_job_id").and_then(Value::as_str).map_or(id, str::to_owned);
@@ -100,7 +88,14 @@ pub(crate) async fn run(
         let changes = if started.resumed_step.is_none() { vec![change] } else { Vec::new() };
         return Ok(ActionResult { changed: Changed::Yes, changes, ..started });
     }
-    let mut result = wait_for_job(ctx, scope, target, (&id, result_step), (seconds, poll)).await?;
+    let result = wait_for_job(ctx, scope, target, (&id, result_step), (seconds, poll)).await;
+    if started.resumed_step.is_some()
+        || !result.as_ref().is_ok_and(|result| result.status == Status::Ok)
+    {
+        // This run has no record of the job's resources, which a prune must therefore keep.
+        ctx.record_unevaluated();
+    }
+    let mut result = result?;
     if result.returns.get("finished").is_some_and(Value::truthy) {
         // A failed cleanup is harmless: it only leaves one file behind.
         let _ = query_job(ctx, scope, target, (&id, None), "cleanup").await;

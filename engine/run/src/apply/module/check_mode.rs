@@ -23,9 +23,7 @@ pub(crate) fn runs_in_check_mode(ctx: &TaskContext<'_>, scope: &HostScope) -> Re
 
 /// Returns true in a plan if the apply will run the task in check mode.
 pub(crate) fn is_only_checked(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
-    ctx.run.mode.is_plan()
-        && !ctx.run.options.lists_as_released
-        && ctx.bool_keyword_in(scope, "check_mode").is_ok_and(|is_set| is_set)
+    ctx.run.mode.is_plan() && ctx.bool_keyword_in(scope, "check_mode").is_ok_and(|is_set| is_set)
 }
 
 /// Fills the unknown return values of a command that was not run, as if it had exited with 0 and

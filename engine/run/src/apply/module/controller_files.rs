@@ -9,9 +9,9 @@ use host::files::content::desired::parse_displayed_digest;
 use host::processes::effects::{CommandEffects, predict_for_task};
 use language::files::planned;
 use protocol::change::{Action, Change};
-use protocol::messages::{Response, Status};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
+use protocol::wire::{Response, Status};
 use std::io;
 use std::path::{Path, PathBuf};
 use transport::ConnectionKind;
@@ -55,11 +55,11 @@ pub(crate) fn record_secret_destination(
 /// Marks what a task that may not run would change on the controller as unknown.
 pub(crate) fn record_possible_changes(target: &Target, origin: &str, response: &Response) {
     for change in &response.changes {
-        let path = Kind::of(&change.kind).is_path().then_some(change.name.as_str());
+        let path = change.kind.get().is_path().then_some(change.name.as_str());
         if path.is_some() || change.action == Action::Run {
             mark_path_unknown(target, path, origin);
         } else if is_controller(target) {
-            planned::unstable::record_possible_creator(origin);
+            planned::record_possible_creator(origin);
         }
     }
     if matches!(response.status, Status::Unknown(_)) {
@@ -104,7 +104,7 @@ impl PossibleWrites {
         if self.footprint.anything || !directories.is_empty() {
             planned::record_possible_writer(origin, "");
         } else if !self.footprint.creates_nothing() {
-            planned::unstable::record_possible_creator(origin);
+            planned::record_possible_creator(origin);
         }
     }
 }
@@ -124,12 +124,12 @@ pub(crate) async fn record_planned_changes(
     let origin = format!("the task `{}`", ctx.task_info.name);
     let mut file_count = 0;
     for change in &response.changes {
-        file_count += usize::from(Kind::of(&change.kind) == Kind::File);
+        file_count += usize::from(change.kind.get() == Kind::File);
         let path = Path::new(&change.name);
-        if matches!(Kind::of(&change.kind), Kind::Checkout | Kind::Submodules) {
-            planned::unstable::record_rewritten_tree(path);
+        if matches!(change.kind.get(), Kind::Checkout | Kind::Submodules) {
+            planned::record_rewritten_tree(path);
         }
-        match (Kind::of(&change.kind), change.action) {
+        match (change.kind.get(), change.action) {
             (Kind::File | Kind::Directory | Kind::Link, Action::Delete) => {
                 planned::mark_removed(path)
             }
@@ -168,7 +168,7 @@ pub(crate) async fn record_planned_changes(
 fn may_create_files(change: &Change) -> bool {
     change.action == Action::Run
         || change.starts_service()
-        || matches!(Kind::of(&change.kind), Kind::Package | Kind::Archive)
+        || matches!(change.kind.get(), Kind::Package | Kind::Archive)
 }
 
 /// Returns the hash of a file's planned content if the controller already has that content, which

@@ -176,7 +176,7 @@ pub(crate) async fn run(
 async fn begin_connecting(ctx: &TaskContext<'_>, scope: &HostScope) {
     // The module's run reports an invalid target.
     if let Ok(target) = resolve_target(ctx, scope) {
-        remote::unstable::begin_connecting(&ctx.run.remotes, &target.connection);
+        ctx.run.remotes.begin_connecting(&target.connection);
         // A new task waits for the thread that spawned it.
         tokio::task::yield_now().await;
     }
@@ -200,8 +200,8 @@ pub(crate) fn call_as_change(args: &Map) -> Change {
     let module = args.get("module").map(ToString::to_string).unwrap_or_default();
     let mut arguments = args.get("arguments").and_then(Value::as_map).cloned().unwrap_or_default();
     arguments.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("_ansible_")));
-    let text = Value::from(Value::from(arguments).reveal_deep().to_json().to_string());
-    Change::new(Action::Run, "module", module).field(
+    let text = Value::from(Value::from(arguments).reveal_deep().to_json_text());
+    Change::new(Action::Run, protocol::kind::Kind::Module, module).field(
         ARGUMENTS_FIELD,
         Value::Null,
         text.into_secret(),
@@ -234,7 +234,7 @@ fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> R
         ("_ansible_debug", Value::Bool(false)),
         ("_ansible_diff", Value::Bool(true)),
         ("_ansible_verbosity", Value::Int(0)),
-        ("_ansible_version", language::unstable::core_version::current().to_string().into()),
+        ("_ansible_version", language::core_version::current().to_string().into()),
         ("_ansible_module_name", name.into()),
         ("_ansible_syslog_facility", "LOG_USER".into()),
         (

@@ -2,8 +2,7 @@
 //! commands with `changed_when: false`, and the apply holds them to their arguments.
 
 use super::arguments::render_module_name;
-use super::check_mode::applies_all_changes;
-use super::check_mode::may_change_host;
+use super::check_mode::{applies_all_changes, may_change_host};
 use super::request::too_early_error;
 use super::subject;
 use crate::apply::context::TaskContext;
@@ -130,7 +129,7 @@ pub(super) async fn refuse_unreviewed(
 ) -> Result<Option<ActionResult>> {
     let needs_approval = is_write(module, args)
         && short_name(&render_module_name(ctx, scope)?) == module
-        && ctx.reviewer(scope).is_some_and(|reviewer| reviewer.review().has_calls());
+        && ctx.reviewer(scope).is_some();
     if !needs_approval || !applies_all_changes(ctx, scope)? {
         return Ok(None);
     }

@@ -6,10 +6,8 @@ use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use language::diagnostic::Result;
 use protocol::change::Change;
-use protocol::messages::Response;
 use protocol::value::{Map, Value};
-use protocol::wire::{Mode, Permission, Request};
-use remote::unstable::run_request;
+use protocol::wire::{Mode, Permission, Request, Response};
 
 /// The arguments of `systemd_unit` that decide whether an unchanged unit file is restarted.
 const RESTART_ARGUMENTS: [&str; 6] =
@@ -30,9 +28,8 @@ pub(crate) async fn ask(
     };
     let request =
         Request::for_module(ctx.run.new_request_id(), module, args, mode, Permission::ReadOnly);
-    let completion =
-        run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), request);
-    Ok(completion.await?.response)
+    let response = ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), request);
+    Ok(response.await?)
 }
 
 /// Returns the restart that a `systemd_unit` task makes whatever its unknown arguments are.

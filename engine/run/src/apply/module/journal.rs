@@ -6,13 +6,10 @@ use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use data_encoding::HEXLOWER;
 use hmac::{Hmac, Mac};
-use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::ledger::TaskMetadata;
-use protocol::messages::{JournalStep, Response};
 use protocol::value::{Map, Value};
-use protocol::wire::{Mode, Operation, Permission, Request};
-use remote::unstable::run_request;
+use protocol::wire::{JobSettings, JournalStep, Mode, Operation, Permission, Request, Response};
 use serde::{Serialize, Serializer};
 use sha2::Sha256;
 use std::borrow::Cow;
@@ -44,17 +41,12 @@ pub(crate) fn build_step(
     let (environment, environment_secrets) = render_environment(ctx, scope)?;
     let is_secret =
         scope.hidden || !environment_secrets.is_empty() || args.values().any(Value::has_secret);
-    let mut args = args.clone();
-    if module == ASYNC_WRAPPER_MODULE {
-        // The job ID differs on every run.
-        args.shift_remove("jid");
-    }
     let digest_input = format!(
         "{}\n{module}\n{}\n{environment:?}",
         ctx.task_info.name,
-        Value::from(args).reveal_deep().to_json()
+        Value::from(args.clone()).reveal_deep().to_json()
     );
-    let unsalted = language::unstable::without_random_salts(&digest_input);
+    let unsalted = language::without_random_salts(&digest_input);
     let is_secret = is_secret || unsalted.is_some();
     let digest_input = unsalted.unwrap_or(digest_input);
     // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
@@ -90,9 +82,27 @@ pub(crate) fn build_step(
         host: ctx.host.to_owned(),
         id,
         resumes: resumed.is_some() && !is_past_resume,
-        asks: false,
+        is_lookup_only: false,
         key,
     })))
+}
+
+/// Like `build_step`, for the start of an async job. Journals store the digest, so these names must
+/// stay. The job ID is left out, because it differs in every run.
+pub(crate) fn build_job_step(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    job: &JobSettings,
+    module: &str,
+    args: &Map,
+) -> Result<Option<Box<JournalStep>>> {
+    let call = Map::from_iter([
+        ("folder".into(), job.directory.as_str().into()),
+        ("seconds".into(), Value::Int(job.timeout_seconds.cast_signed())),
+        ("module".into(), module.into()),
+        ("args".into(), args.clone().into()),
+    ]);
+    build_step(ctx, scope, "async_wrapper", &call)
 }
 
 /// Queries the host's journal for the result of a step that the interrupted run finished. Returns
@@ -102,11 +112,12 @@ pub(crate) async fn resumed_result(
     target: &Target,
     step: Option<&JournalStep>,
 ) -> Option<Response> {
-    // With `asks`, the agent only looks the step up in its journal.
-    let step = Box::new(JournalStep { asks: true, ..step.filter(|step| step.resumes)?.clone() });
+    // The agent only looks the step up in its journal.
+    let step =
+        Box::new(JournalStep { is_lookup_only: true, ..step.filter(|step| step.resumes)?.clone() });
     // If the host is unreachable, the step itself reports that.
     let response = send_step(ctx, target, step, Mode::PLAN, Permission::ReadOnly).await.ok()?;
-    response.earlier.map(|_| response)
+    response.interrupted_state.map(|_| response)
 }
 
 /// Records a step that ran on the controller in the host's journal. Errors are ignored.
@@ -135,9 +146,8 @@ async fn send_step(
         step: Some(step),
         ..Request::new(ctx.run.new_request_id(), Operation::JournalOnly, mode, permission)
     };
-    let completion =
-        run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), request);
-    Ok(completion.await?.response)
+    let response = ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), request);
+    Ok(response.await?)
 }
 
 /// Returns the HMAC-SHA256 of a string.

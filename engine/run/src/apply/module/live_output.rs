@@ -7,7 +7,7 @@ use language::locks::read;
 use language::vault::REDACTED;
 use plan::event::{Notice, ShownOutput};
 use protocol::wire::{LiveOutput, Request};
-use remote::unstable::OutputReceiver;
+use remote::OutputReceiver;
 use std::sync::Arc;
 
 /// The hosts of a run share this size for each round of messages.

@@ -10,16 +10,14 @@ use crate::apply::run::argument_roles::CONTENT_ARGUMENTS;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::secret_arguments::has_secret_key;
 use crate::vars::HostScope;
-use language::unstable::url_passwords;
+use language::url_passwords;
 use plan::event::Status;
-use playbook::SECRET_NAME_PARTS;
-use playbook::controller_actions;
+use playbook::{SECRET_NAME_PARTS, controller_actions};
 use protocol::change::{Action, Change, Field, PartialContent};
+use protocol::kind::Kind;
 use protocol::model::format1::read_text;
-use protocol::model::kind::Kind;
 use protocol::model::text::{NOT_SHOWN, Text};
-use protocol::unstable::private_keys;
-use protocol::value::{Map, Value};
+use protocol::value::{Map, Value, private_keys};
 
 /// The text arguments that are shown for a module that is not built in. Any other may be secret.
 const PUBLIC_ARGUMENTS: [&str; 9] =
@@ -78,7 +76,7 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
             return None;
         }
         let text = without_tokens(url_passwords::redact(&unredacted).into_owned());
-        // Redaction marks its gaps only in the released form.
+        // Redaction marks its gaps only in the text form.
         let pattern = if text == unredacted { rendered } else { read_text(&text) };
         let is_useful = pattern.literals().any(|literal| !literal.is_empty())
             && pattern.has_gaps()
@@ -155,7 +153,7 @@ pub(super) fn public_arguments(ctx: &TaskContext<'_>, scope: &HostScope, args: &
     if scope.hidden {
         return Vec::new();
     }
-    let mut change = Change::new(Action::Run, "module", "");
+    let mut change = Change::new(Action::Run, Kind::Module, "");
     for (name, value) in args {
         let name = name.to_string();
         if PUBLIC_ARGUMENTS.contains(&name.as_str()) && !matches!(value, Value::Null) {

@@ -30,9 +30,8 @@ use crate::vars::prediction::mark_depends_on_check_mode;
 use host::traits::ModuleTraits;
 use language::diagnostic::{Kind, Result};
 use plan::event::Event;
-use protocol::messages::{JournalStep, Response};
 use protocol::value::Map;
-use protocol::wire::Mode;
+use protocol::wire::{JobSettings, JournalStep, Mode, Response};
 
 /// A call of a module by one task on one machine, without its arguments.
 #[derive(Clone, Copy)]
@@ -42,6 +41,8 @@ struct ModuleCall<'a> {
     target: &'a Target,
     module: &'a str,
     traits: &'static ModuleTraits,
+    /// Set if the module runs as an async job.
+    job: Option<&'a JobSettings>,
 }
 
 /// Sends a module call to the host and waits for the response.
@@ -83,7 +84,37 @@ pub(crate) async fn send_with_journal_step(
     step: Option<Box<JournalStep>>,
 ) -> Result<Response> {
     let traits = playbook::controller_actions::traits(module);
-    let call = ModuleCall { ctx, scope, target, module, traits };
+    send_call(ModuleCall { ctx, scope, target, module, traits, job: None }, args, display, step)
+        .await
+}
+
+/// Starts a module as an async job, and returns the job's first status.
+pub(crate) async fn start_job(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    target: &Target,
+    (module, args): (&str, Map),
+    display: &ContentDisplay,
+    job: &JobSettings,
+) -> Result<Response> {
+    let step = journal::build_job_step(ctx, scope, job, module, &args)?;
+    let traits = playbook::controller_actions::traits(module);
+    send_call(
+        ModuleCall { ctx, scope, target, module, traits, job: Some(job) },
+        args,
+        display,
+        step,
+    )
+    .await
+}
+
+async fn send_call(
+    call: ModuleCall<'_>,
+    args: Map,
+    display: &ContentDisplay,
+    step: Option<Box<JournalStep>>,
+) -> Result<Response> {
+    let ModuleCall { ctx, scope, target, module, .. } = call;
     let step = ctx.run.records.journal.reserve(step);
     report_escalation(ctx, target)?;
     let (decisions, settings) = call.decide(&args, display)?;
@@ -111,12 +142,12 @@ pub(crate) async fn send_with_journal_step(
     let watched_call = call.watched_call(&decisions, &request);
     let mut result = call.send(&gate, request).await;
 
-    if let Ok(completion) = &mut result {
-        call.report_missing_handler(gate, &completion.response)?;
-        call.record_baseline(watched_call, completion).await;
+    if let Ok(response) = &mut result {
+        call.report_missing_handler(gate, &response)?;
+        call.record_baseline(watched_call, response).await;
     }
     call.record_attempt(&decisions, step, &result);
-    Ok(call.record_completion(&decisions, writes, result?).await)
+    Ok(call.record_response(&decisions, writes, result?).await)
 }
 
 /// With `-vvv`, prints the privilege escalation command.

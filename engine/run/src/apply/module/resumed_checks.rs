@@ -4,11 +4,9 @@ use super::http;
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
 use language::diagnostic::Result;
-use protocol::messages::JournalStep;
 use protocol::model::resource::naming::TaskArguments;
 use protocol::value::Value;
-use protocol::wire::{Mode, Permission, ProcessSettings, Request, Secrecy};
-use remote::unstable::run_request;
+use protocol::wire::{JournalStep, Mode, Permission, ProcessSettings, Request, Secrecy};
 
 /// Repeats the host's pending checks before an action that is not replayed.
 pub(crate) async fn before_change(ctx: &TaskContext<'_>) -> Result<()> {
@@ -57,7 +55,7 @@ async fn will_be_replayed(
     let Some(step) = request.step.as_deref().filter(|step| step.resumes) else { return Ok(false) };
     let (id, args) = (ctx.run.new_request_id(), request.args.clone());
     let query = Request {
-        step: Some(Box::new(JournalStep { asks: true, ..step.clone() })),
+        step: Some(Box::new(JournalStep { is_lookup_only: true, ..step.clone() })),
         process: ProcessSettings {
             environment: request.process.environment.clone(),
             directory: request.process.directory.clone(),
@@ -68,6 +66,6 @@ async fn will_be_replayed(
         are_probes_outdated: true,
         ..Request::for_module(id, &request.module, args, Mode::PLAN, Permission::ReadOnly)
     };
-    let answer = run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), query);
-    Ok(answer.await?.response.earlier.is_some())
+    let answer = ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), query);
+    Ok(answer.await?.interrupted_state.is_some())
 }

@@ -8,9 +8,7 @@ use host::RollbackState;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Data;
 use plan::event::Event;
-use protocol::messages::RollbackTimer;
-use protocol::wire::{Completion, Request};
-use remote::unstable::run_request;
+use protocol::wire::{Request, Response, RollbackTimer};
 use std::time::{Duration, Instant};
 
 /// The delay between connection attempts.
@@ -30,7 +28,7 @@ pub(crate) fn rollback_timer(
         let timer = ctx
             .handler_index
             .and_then(|number| ctx.run.progress.rollback_timer_of(ctx.host, number));
-        return Ok(timer.map(|timer| RollbackTimer { again: true, ..timer }));
+        return Ok(timer.map(|timer| RollbackTimer { repeats_command: true, ..timer }));
     };
     // A task that changes nothing needs no guard.
     if ctx.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false))) {
@@ -56,7 +54,7 @@ pub(crate) fn rollback_timer(
         location.line,
         location.column
     );
-    Ok(Some(RollbackTimer { id, seconds, again: ctx.task_info.handler }))
+    Ok(Some(RollbackTimer { id, seconds, repeats_command: ctx.task_info.handler }))
 }
 
 /// Parses a positive duration such as `60`, `60s`, `2m` or `2min` into seconds.
@@ -79,7 +77,7 @@ pub(crate) async fn run(
     target: &Target,
     request: Request,
     timer: &RollbackTimer,
-) -> Result<Completion> {
+) -> Result<Response> {
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
     let revert_delay = Duration::from_secs(timer.seconds);
     let new_connection = target.connection.with_own_master();
@@ -95,12 +93,12 @@ pub(crate) async fn run(
         }
         state.ok().and_then(Result::ok)
     };
-    let mut pending_response = Box::pin(run_request(remotes, &target.connection, user, request));
+    let mut pending_response = Box::pin(remotes.run_request(&target.connection, user, request));
     let first_response = loop {
         // If the change has cut the connection, neither a response nor an error may ever arrive.
         match tokio::time::timeout(revert_delay, &mut pending_response).await {
-            Ok(Ok(completion)) if !completion.response.guarded => return Ok(completion),
-            Ok(Ok(completion)) => break Some(completion),
+            Ok(Ok(response)) if !response.is_guarded => return Ok(response),
+            Ok(Ok(response)) => break Some(response),
             Ok(Err(error)) if error.kind != Kind::Unreachable => return Err(error),
             Ok(Err(_)) => break None,
             // If a new connection succeeds, the change is just slow, so keep waiting.

@@ -10,9 +10,8 @@ use crate::apply::run::rules::missing_plan_error;
 use crate::vars::HostScope;
 use language::diagnostic::Result;
 use playbook::controller_actions::{self, Trait};
-use protocol::messages::{Response, Status};
 use protocol::protection::REFUSED_BY_RULE_KEY;
-use protocol::wire::Request;
+use protocol::wire::{Request, Response, Status};
 
 /// Returns true if a host with `engine_require_plan` runs this module only as part of a plan.
 pub(crate) fn needs_plan(module: &str) -> bool {

@@ -4,7 +4,7 @@
 use crate::apply::context::TaskContext;
 use crate::apply::run::argument_roles::SUBJECT_ARGUMENTS;
 use crate::vars::HostScope;
-use language::unstable::url_passwords;
+use language::url_passwords;
 use language::yaml::Node;
 use playbook::controller_actions::{self, Trait};
 use protocol::model::text::{Gap, Text};

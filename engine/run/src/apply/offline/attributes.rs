@@ -5,12 +5,11 @@ use crate::apply::module::http;
 use crate::declarations::{Attribute, Declaration};
 use crate::vars::HostScope;
 use language::confinement::IdentityBuilder;
-use language::unstable::url_passwords;
+use language::url_passwords;
 use protocol::arguments::{Argument, ArgumentType, FromValue};
 use protocol::model::format1::read_text;
 use protocol::model::text::{Gap, Text};
-use protocol::unstable::private_keys;
-use protocol::value::{Map, Value};
+use protocol::value::{Map, Value, private_keys};
 use std::sync::Arc;
 
 /// A longer value is compared, but not shown.
@@ -50,7 +49,7 @@ impl RenderedArgument {
     fn text_with_url_passwords(&self) -> Arc<str> {
         match (&self.display_text, &self.value) {
             (Some(shown), _) => private_keys::redact(&shown.to_string()).into(),
-            (None, Value::Str(text)) if !private_keys::is_in(text) => text.clone(),
+            (None, Value::Str(text)) if !private_keys::is_in(text) => text.to_arc(),
             (None, Value::Map(_)) => {
                 readable_yaml(&with_placeholders(&self.value.redacted())).into()
             }
@@ -106,7 +105,7 @@ impl RenderedArgument {
             Value::Map(entries) if self.display_text.is_none() => {
                 entries.iter().map(|(key, item)| (of(key), of(item))).collect::<Map>().into()
             }
-            _ => Value::Str(self.text()),
+            _ => Value::Str(self.text().into()),
         }
     }
 

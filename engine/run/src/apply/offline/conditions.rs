@@ -8,8 +8,8 @@ use crate::declarations::{Declaration, describe_unknown_inputs};
 use crate::graph::SectionKind;
 use crate::vars::HostScope;
 use language::confinement::{Identity, IdentityBuilder};
+use language::offline::{Cause, CauseKind};
 use language::template::Condition;
-use language::unstable::offline::{Cause, CauseKind};
 use protocol::value::Value;
 use std::path::Path;
 

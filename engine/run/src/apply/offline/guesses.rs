@@ -6,8 +6,8 @@ use crate::apply::context::TaskContext;
 use crate::vars::HostScope;
 use language::confinement::{self, IdentityBuilder};
 use language::diagnostic::Diagnostic;
+use language::offline::{self, Cause, CauseKind, UnevaluatedTask};
 use language::template::{Binding, Condition, Scope};
-use language::unstable::offline::{self, Cause, CauseKind, UnevaluatedTask};
 use playbook::{FUNCTIONS, short_name};
 
 /// In `engine diff`, examines a task before it is evaluated.

@@ -9,7 +9,7 @@ use crate::graph::check::has_template;
 use crate::vars::HostScope;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
-use language::unstable::offline;
+use language::offline;
 use language::yaml::Node;
 use protocol::change::Action;
 

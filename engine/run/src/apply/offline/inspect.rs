@@ -16,11 +16,10 @@ use crate::explain::{Input, Inspector, RenderedTask, Runs, Subject, TaskVisit};
 use crate::graph::{Step, StepKind};
 use crate::vars::{HostScope, PlayInstance, UncertainNames};
 use language::locks::{lock, read};
+use language::offline::Cause;
 use language::template::{Binding, Condition};
-use language::unstable::offline::Cause;
 use language::yaml::Node;
-use playbook::SECRET_NAME_PARTS;
-use playbook::short_name;
+use playbook::{SECRET_NAME_PARTS, short_name};
 use protocol::value::{Map, Value};
 use std::sync::Arc;
 

@@ -85,7 +85,7 @@ impl<'a> SettingsBuilder<'a> {
         let mut identity = IdentityBuilder::default();
         match compared {
             // `port: 22` and `port: "22"` are the same.
-            Value::Int(_) => identity.add_text(&compared.to_string()),
+            Value::Int(_) | Value::BigInt(_) => identity.add_text(&compared.to_string()),
             _ => identity.add_value(compared),
         }
         let digest = identity.finish().digest().to_owned();

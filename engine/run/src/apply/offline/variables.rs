@@ -13,8 +13,8 @@ use crate::explain::MISSING_FACT;
 use crate::vars::{HostScope, UncertainNames};
 use language::confinement::{self, IdentityBuilder};
 use language::locks::read;
+use language::offline::{self, Cause, CauseKind};
 use language::template::{Binding, Scope};
-use language::unstable::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
 use plan::event::{Changed, Status};
 use playbook::controller_actions::{self, Trait};
@@ -321,7 +321,9 @@ pub(crate) fn declare_unknown_include(ctx: &TaskContext<'_>) {
     builder.add_value(&render_arguments_leniently(ctx, scope).0.into());
     if confinement::is_active() {
         let cause = Cause::new(CauseKind::DynamicName, "tasks");
-        directories.iter().for_each(|directory| offline::doubt_files_below(directory, &cause));
+        directories
+            .iter()
+            .for_each(|directory| language::template::doubt_files_below(directory, &cause));
         unloaded::doubt_variable_files(ctx, scope, &cause);
     }
     let reason = "what it includes is unknown";

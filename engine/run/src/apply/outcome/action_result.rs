@@ -3,8 +3,9 @@
 use language::diagnostic::{Diagnostic, Kind};
 use plan::event::{Changed, Status};
 use protocol::change::Change;
-use protocol::messages::{InterruptedStepState, Response, Status as WireStatus};
+use protocol::outcome::FailureCause;
 use protocol::value::{Map, Value};
+use protocol::wire::{InterruptedStepState, Response, Status as WireStatus};
 use std::sync::Arc;
 
 /// The host that the facts in a result belong to.
@@ -28,6 +29,7 @@ pub(crate) struct ActionResult {
     pub(crate) warnings: Vec<String>,
     pub(crate) message: Option<String>,
     pub(crate) hint: Option<String>,
+    pub(crate) cause: Option<FailureCause>,
     pub(crate) fact_owner: FactOwner,
     /// The variables that `set_fact` assigns.
     pub(crate) assignments: Vec<(String, Value)>,
@@ -50,6 +52,7 @@ impl ActionResult {
             warnings: Vec::new(),
             message: None,
             hint: None,
+            cause: None,
             fact_owner: FactOwner::TaskHost,
             assignments: Vec::new(),
             delegate: None,
@@ -122,7 +125,7 @@ impl ActionResult {
 /// Returns an error's message for results: Ansible's wording if it has one, or else its summary and
 /// notes.
 fn error_message(error: &Diagnostic) -> String {
-    match &error.said {
+    match &error.ansible_message {
         Some(ansible_message) => ansible_message.clone(),
         None => {
             error.notes.iter().fold(error.summary.clone(), |text, note| format!("{text}\n{note}"))
@@ -134,7 +137,7 @@ fn error_message(error: &Diagnostic) -> String {
 /// delegated to.
 pub(crate) fn result_from_response(response: Response, delegate: Option<String>) -> ActionResult {
     // With `--resume`, this is the result that the step had in the interrupted run.
-    let resumed_step = response.earlier;
+    let resumed_step = response.interrupted_state;
     let changed = match response.changes.as_slice() {
         [] if !resumed_step.is_some_and(|earlier| earlier.changed) => Changed::No,
         [_, ..] if !response.changes.iter().any(Change::is_certain) => Changed::Unknown,
@@ -152,14 +155,13 @@ pub(crate) fn result_from_response(response: Response, delegate: Option<String>)
     match response.status {
         WireStatus::Done | WireStatus::Skipped => result,
         WireStatus::Failed(failure) => {
-            let is_non_zero_exit = failure.is_non_zero_exit();
             let mut returns = result.returns;
             returns.extend(failure.returns);
             // Keep the module's own `msg`, which may use Ansible's wording because playbooks match
             // on it.
             returns.entry("msg".into()).or_insert_with(|| failure.message.as_str().into());
             let message = match returns.get("rc").and_then(Value::as_int) {
-                Some(code) if is_non_zero_exit => {
+                Some(code) if failure.cause == Some(FailureCause::NonZeroExit) => {
                     format!("the command exited with code {code}")
                 }
                 _ => failure.message,
@@ -168,6 +170,7 @@ pub(crate) fn result_from_response(response: Response, delegate: Option<String>)
                 status: Status::Failed,
                 message: Some(message),
                 hint: failure.hint.map(Into::into),
+                cause: failure.cause,
                 returns,
                 ..result
             }

@@ -5,9 +5,8 @@ use base64::engine::general_purpose::STANDARD;
 use plan::event::TaskResult;
 use plan::hidden_values::record_private_file;
 use protocol::change::Change;
-use protocol::unstable::private_keys;
-use protocol::unstable::withheld;
-use protocol::value::{Map, Value};
+use protocol::value::{Map, Value, private_keys};
+use protocol::withheld;
 use std::sync::Arc;
 
 /// Applies a task's `diff` keyword. If it is unset, the text of private files stays withheld.
@@ -43,7 +42,7 @@ pub(crate) fn without_private_keys(mut result: TaskResult) -> TaskResult {
     let messages = result.message.iter_mut().chain(&mut result.hint).chain(&mut result.warnings);
     messages.for_each(private_keys::redact_in_place);
     if let Some(problem) = result.problem.as_mut().map(Arc::make_mut) {
-        let details = problem.said.iter_mut().chain(&mut problem.notes);
+        let details = problem.ansible_message.iter_mut().chain(&mut problem.notes);
         details.chain([&mut problem.summary]).for_each(private_keys::redact_in_place);
     }
     result

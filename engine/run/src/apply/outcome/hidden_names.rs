@@ -38,12 +38,13 @@ pub(crate) fn redact_hidden_names(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::kind::Kind;
 
     #[test]
     fn hidden_line_is_never_shown() {
         redact_in_later_messages(&Change::new(
             Action::Run,
-            "command",
+            Kind::Command,
             "/bin/sh -c 'echo unseen-word'",
         ));
         assert_eq!(
@@ -51,7 +52,7 @@ mod tests {
             "may be made by `(sensitive)`"
         );
         assert_eq!(redact_hidden_names("/bin/sh"), "/bin/sh");
-        redact_in_later_messages(&Change::new(Action::Create, "package", "unseen-package"));
+        redact_in_later_messages(&Change::new(Action::Create, Kind::Package, "unseen-package"));
         assert_eq!(
             redact_hidden_names("may come from the package unseen-package"),
             "may come from (sensitive)"

@@ -6,7 +6,7 @@ use host::files::Mode;
 use language::vault::REDACTED;
 use protocol::arguments::{Argument, FromValue};
 use protocol::change::{Action, Change, Field};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::Value;
 
 /// Arguments that identify a task's resource.

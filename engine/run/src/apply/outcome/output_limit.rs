@@ -11,7 +11,7 @@ const MAX_LINES: usize = 2_000_000;
 /// (`is_result_read`), the task also fails, as it does if the host has truncated the output.
 pub(crate) fn limit_output_lines(mut result: ActionResult, is_result_read: bool) -> ActionResult {
     if is_result_read && result.returns.get("output_truncated") == Some(&Value::Bool(true)) {
-        let limit = protocol::messages::OUTPUT_LIMIT >> 20;
+        let limit = protocol::wire::OUTPUT_LIMIT >> 20;
         let message = format!("the task printed more than the {limit} MiB that can be registered");
         for stream in ["stdout", "stderr"] {
             result.returns.insert(format!("{stream}_lines").into(), Value::list([]));

@@ -2,7 +2,7 @@
 //! fingerprints use the real values.
 
 use language::diagnostic::Diagnostic;
-use language::unstable::url_passwords::{redact_in_place, redact_sides, redact_value};
+use language::url_passwords::{redact_in_place, redact_sides, redact_value};
 use plan::event::TaskResult;
 use std::sync::Arc;
 
@@ -18,7 +18,8 @@ pub(crate) fn without_url_passwords(mut result: TaskResult) -> TaskResult {
     let texts = [&mut result.message, &mut result.hint, &mut result.item].into_iter().flatten();
     texts.chain(&mut result.warnings).for_each(redact_in_place);
     if let Some(problem) = &mut result.problem {
-        let Diagnostic { summary, said, label, notes, hints, .. } = Arc::make_mut(problem);
+        let Diagnostic { summary, ansible_message: said, label, notes, hints, .. } =
+            Arc::make_mut(problem);
         notes
             .iter_mut()
             .chain(hints)

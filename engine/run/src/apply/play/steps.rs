@@ -38,12 +38,12 @@ pub(crate) async fn visit(
         match &vertex {
             _ if turn.is_open() || run.is_stopped() => {}
             // In a host's journal, a later request would confirm the probes that a failure discards.
-            Vertex::Meet { step, .. } if batch.continues_after_failure(&step.context) => {}
-            Vertex::Meet { .. } if may_pass(&run, &batch, turn.next_turn()) => {
+            Vertex::Rendezvous { step, .. } if batch.continues_after_failure(&step.context) => {}
+            Vertex::Rendezvous { .. } if may_pass(&run, &batch, turn.next_turn()) => {
                 continuation.release_successors();
                 has_released_next = true;
             }
-            Vertex::Unfold { step, hosts } if step.is_include() => {
+            Vertex::Expand { step, hosts } if step.is_include() => {
                 let edit = include::expand_before_turn(&run, &batch, step, hosts, turn);
                 if edit.is_some() {
                     return with_turns(run, batch, ticket, edit);
@@ -58,10 +58,10 @@ pub(crate) async fn visit(
             Vertex::Run { step, host, .. } => {
                 record_unreached_task(&run, step, std::slice::from_ref(host))
             }
-            Vertex::Once { step, hosts } | Vertex::Unfold { step, hosts } => {
+            Vertex::Once { step, hosts } | Vertex::Expand { step, hosts } => {
                 record_unreached_task(&run, step, hosts)
             }
-            Vertex::Gate | Vertex::Barrier { .. } | Vertex::Meet { .. } => {}
+            Vertex::Gate | Vertex::Barrier { .. } | Vertex::Rendezvous { .. } => {}
         }
         return None;
     }
@@ -75,7 +75,7 @@ pub(crate) async fn visit(
             None
         }
         // All hosts have finished the step, so apply `any_errors_fatal` and `max_fail_percentage`.
-        Vertex::Meet { step, hosts } => {
+        Vertex::Rendezvous { step, hosts } => {
             // Later steps in the queues wait for this turn to end.
             if !has_released_next {
                 run.queues.drain(&hosts).await;
@@ -122,7 +122,7 @@ pub(crate) async fn visit(
             }
             None
         }
-        Vertex::Unfold { step, hosts } => {
+        Vertex::Expand { step, hosts } => {
             let edit = if matches!(step.kind, StepKind::Flush(_)) {
                 run.queues.drain(&hosts).await;
                 Box::pin(batch.flush_handlers(&run, &step, &hosts)).await

@@ -122,7 +122,7 @@ impl Run {
                     .any(|(agent_connection, _)| agent_connection == connection)
         };
         if self.lockout_rollback_id(connection).is_some()
-            && host::may_decide_access(command_line)
+            && host::rollback::access::may_affect_logins(command_line)
             && has_shell()
         {
             self.access_changes.record(connection, user);

@@ -18,7 +18,7 @@ use crate::graph::{Context, Section, Step};
 use crate::vars::PlayInstance;
 use forced_handlers::ForcedHandlers;
 use handler_table::HandlerTable;
-use host::unstable::Wave;
+use host::ledger::undo::Wave;
 use includes::IncludeRequests;
 use language::locks::{lock, write};
 use plan::event::Notice;

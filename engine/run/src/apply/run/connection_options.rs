@@ -137,7 +137,7 @@ impl<'a> ConnectionOptions<'a> {
         let retries =
             configured.transpose().map_err(invalid)?.unwrap_or(self.run.options.ssh_retries);
         if retries > 0 {
-            remote::unstable::set_retries(&self.run.remotes, host, retries);
+            self.run.remotes.set_retries(host, retries);
         }
         Ok(())
     }

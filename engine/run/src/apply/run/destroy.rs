@@ -29,13 +29,11 @@ impl DestroyScope {
     }
 
     /// Returns true if a host may have resources of the project that no ledger lists.
-    #[doc(hidden)]
     pub fn is_incomplete(&self) -> bool {
         self.is_incomplete.load(Ordering::Relaxed)
     }
 
     /// Returns true if the project may keep other owners from removing their resources.
-    #[doc(hidden)]
     pub fn has_shared_resources(&self) -> bool {
         self.has_shared_resources.load(Ordering::Relaxed)
     }

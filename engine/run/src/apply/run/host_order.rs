@@ -119,7 +119,7 @@ impl Turns {
             let step = match &dag[node] {
                 Vertex::Barrier { .. } | Vertex::Gate => continue,
                 Vertex::Run { step, .. } => Some(step),
-                Vertex::Once { .. } | Vertex::Unfold { .. } | Vertex::Meet { .. } => None,
+                Vertex::Once { .. } | Vertex::Expand { .. } | Vertex::Rendezvous { .. } => None,
             };
             if !step.zip(previous).is_some_and(|(step, previous)| Arc::ptr_eq(step, previous)) {
                 let is_synchronized = matches!(dag[node], Vertex::Run { level: true, .. });
@@ -128,7 +128,7 @@ impl Turns {
                     rule: match &dag[node] {
                         Vertex::Run { step, .. } => rule(step),
                         // It invalidates later probes only after a failure.
-                        Vertex::Meet { .. } => TurnRule::Probe,
+                        Vertex::Rendezvous { .. } => TurnRule::Probe,
                         _ => TurnRule::StartInTurn,
                     },
                     synchronized_step: step.filter(|_| is_synchronized).cloned(),

@@ -100,9 +100,9 @@ impl HostSecrets {
 
 fn mark_secrets(value: &Value, secrets: &Redaction) -> Value {
     match value {
-        Value::Str(text)
-            if secrets.contains_secret(text)
-                || secrets.secrets().any(|secret| contains_word(text, secret)) =>
+        _ if let Some(text) = value.scalar_text()
+            && (secrets.contains_secret(text)
+                || secrets.secrets().any(|secret| contains_word(text, secret))) =>
         {
             value.clone().into_secret()
         }

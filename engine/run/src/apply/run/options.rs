@@ -38,7 +38,7 @@ pub struct RunOptions {
     /// `[ssh_connection] retries`.
     pub ssh_retries: u32,
     /// True if a task finishes although its connection is lost. The process must then call
-    /// `remote::unstable::abort` if it is interrupted.
+    /// `Remotes::abort` if it is interrupted.
     pub outlives_connections: bool,
     /// `-b`.
     pub becomes: bool,
@@ -87,11 +87,6 @@ pub struct RunOptions {
     pub prune_selection: PruneSelection,
     /// What the plan before this apply has decided about them.
     pub prune_decision: Option<Arc<PruneDecision>>,
-    /// True for the saved plan of an earlier release, whose removals and their handlers come last.
-    pub prunes_after_plays: bool,
-    /// True to check the saved plan of an earlier release. It omits the commands that were seen to
-    /// write, and lists the changes of tasks in check mode and each path of a recursive change.
-    pub lists_as_released: bool,
     /// `--resume`: if true, resume the project's last interrupted run.
     pub resumes: bool,
     /// The hosts that a saved plan skips although they may be out of service. Each counts as failed

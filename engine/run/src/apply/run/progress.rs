@@ -7,8 +7,8 @@ use language::locks::lock;
 use plan::event::{Counts, TaskInfo, UnfinishedHost};
 use playbook::Task;
 use protocol::hash_map::{HashMap, IndexMap};
-use protocol::messages::RollbackTimer;
 use protocol::value::Map;
+use protocol::wire::RollbackTimer;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -119,7 +119,7 @@ impl Progress {
     }
 
     /// Why the host has left the play, if it has.
-    pub fn exit_reason(&self, host: &str) -> Option<HostExit> {
+    pub(crate) fn exit_reason(&self, host: &str) -> Option<HostExit> {
         lock(&self.hosts).get(host).and_then(|h| h.host_exit)
     }
 
@@ -129,7 +129,7 @@ impl Progress {
     }
 
     /// Returns true if the host should currently run a step in these block sections.
-    pub fn is_active_in(&self, host: &str, sections: &[Section]) -> bool {
+    pub(crate) fn is_active_in(&self, host: &str, sections: &[Section]) -> bool {
         self.with_host(host, |h| {
             h.host_exit.is_none()
                 && sections.iter().all(|s| {
@@ -169,7 +169,7 @@ impl Progress {
     }
 
     /// Records that it is unknown at plan time whether a step in these sections fails.
-    pub fn mark_failure_uncertain(&self, host: &str, sections: &[Section]) {
+    pub(crate) fn mark_failure_uncertain(&self, host: &str, sections: &[Section]) {
         self.with_host(host, |h| {
             for section in sections.iter().filter(|s| s.part == SectionKind::Body && s.rescues) {
                 h.blocks.entry(section.block).or_default().may_fail = true;
@@ -187,7 +187,7 @@ impl Progress {
     }
 
     /// Returns true if a plan cannot predict whether the host reaches a step in a `rescue`.
-    pub fn may_rescue(&self, host: &str, sections: &[Section]) -> bool {
+    pub(crate) fn may_rescue(&self, host: &str, sections: &[Section]) -> bool {
         self.reaches_rescue_if(host, sections, |block| block.may_fail)
     }
 
@@ -240,7 +240,7 @@ impl Progress {
     /// Handles a failed step: execution continues in the innermost block with a `rescue` or
     /// `always`, or the host leaves the play. Returns true if a `rescue` follows, either
     /// immediately or after an inner block's `always`.
-    pub fn record_failure(&self, host: &str, sections: &[Section], failure: Map) -> bool {
+    pub(crate) fn record_failure(&self, host: &str, sections: &[Section], failure: Map) -> bool {
         let is_rescued =
             sections.iter().any(|section| section.part == SectionKind::Body && section.rescues);
         self.with_host(host, |h| {
@@ -291,7 +291,7 @@ impl Progress {
     }
 
     /// Ends a block. An unrescued failure is propagated to the enclosing blocks.
-    pub fn end_block(&self, host: &str, block: &Section, outer: &[Section]) {
+    pub(crate) fn end_block(&self, host: &str, block: &Section, outer: &[Section]) {
         self.with_host(host, |h| {
             let state = h.blocks.remove(&block.block).unwrap_or_default();
             if h.host_exit.is_some() {
@@ -304,7 +304,7 @@ impl Progress {
     }
 
     /// `ansible_failed_task` and `ansible_failed_result` of the last failure.
-    pub fn failure_variables(&self, host: &str) -> Map {
+    pub(crate) fn failure_variables(&self, host: &str) -> Map {
         self.with_host(host, |h| h.failure_variables.clone())
     }
 
@@ -370,24 +370,29 @@ impl Progress {
     }
 
     /// Returns true if this handler's notification is uncertain at plan time, and clears that flag.
-    pub fn take_uncertain_notification(&self, host: &str, handler: usize) -> bool {
+    pub(crate) fn take_uncertain_notification(&self, host: &str, handler: usize) -> bool {
         self.with_host(host, |h| h.may_not_be_notified.remove(&handler))
     }
 
     /// Attaches to handlers the `revert_after` rollback timer of the change that notified them.
-    pub fn attach_rollback_timer(&self, host: &str, handlers: &[usize], timer: &RollbackTimer) {
+    pub(crate) fn attach_rollback_timer(
+        &self,
+        host: &str,
+        handlers: &[usize],
+        timer: &RollbackTimer,
+    ) {
         self.with_host(host, |h| {
             h.rollback_timers.extend(handlers.iter().map(|handler| (*handler, timer.clone())))
         });
     }
 
     /// Returns the `revert_after` rollback timer attached to a handler, if any.
-    pub fn rollback_timer_of(&self, host: &str, handler: usize) -> Option<RollbackTimer> {
+    pub(crate) fn rollback_timer_of(&self, host: &str, handler: usize) -> Option<RollbackTimer> {
         self.with_host(host, |h| h.rollback_timers.get(&handler).cloned())
     }
 
     /// Records that a handler has run. Returns the notified names whose handlers have now all run.
-    pub fn record_handler_finished(&self, host: &str, handler: usize) -> Vec<String> {
+    pub(crate) fn record_handler_finished(&self, host: &str, handler: usize) -> Vec<String> {
         self.with_host(host, |h| {
             let mut finished_names = Vec::new();
             for name in h.names_by_handler.remove(&handler).unwrap_or_default() {
@@ -409,12 +414,12 @@ impl Progress {
     }
 
     /// The notified names with handlers that have not run yet.
-    pub fn pending_notifications(&self, host: &str) -> Vec<String> {
+    pub(crate) fn pending_notifications(&self, host: &str) -> Vec<String> {
         self.with_host(host, |h| h.pending.keys().cloned().collect())
     }
 
     /// Returns true if a handler was notified, and marks it as running.
-    pub fn take_notified(&self, host: &str, handler: usize) -> bool {
+    pub(crate) fn take_notified(&self, host: &str, handler: usize) -> bool {
         self.with_host(host, |h| {
             let was_notified = h.notified.remove(&handler);
             if was_notified {
@@ -449,19 +454,14 @@ impl Progress {
         self.with_host(host, |h| h.notified.contains(&handler))
     }
 
-    /// Marks a handler as notified again, because it was rolled back.
-    pub fn renotify(&self, host: &str, handler: usize) {
-        self.with_host(host, |h| h.notified.insert(handler));
-    }
-
     /// Returns true if any handler was notified.
-    pub fn any_notified(&self, host: &str) -> bool {
+    pub(crate) fn any_notified(&self, host: &str) -> bool {
         self.with_host(host, |h| !h.notified.is_empty())
     }
 
     /// Resets the host's block and handler state for a new play. A host that left the previous play
     /// without failing takes part again.
-    pub fn enter_play(&self, host: &str) {
+    pub(crate) fn enter_play(&self, host: &str) {
         self.with_host(host, |h| {
             h.blocks.clear();
             h.has_unrescued_failure = false;
@@ -479,11 +479,6 @@ impl Progress {
         });
     }
 
-    /// Clears the errors of all hosts, which take part again from the next play on.
-    pub fn clear_errors(&self) {
-        lock(&self.hosts).values_mut().for_each(HostProgress::clear_errors);
-    }
-
     /// `meta: clear_host_errors`: a failed host takes part again from the next play on.
     pub(crate) fn clear_errors_of(&self, host: &str) {
         self.with_host(host, HostProgress::clear_errors);
@@ -495,7 +490,7 @@ impl Progress {
     }
 
     /// Records that a task of this role ran on the host.
-    pub fn record_role_run(&self, host: &str, role: &Arc<RoleInstance>) {
+    pub(crate) fn record_role_run(&self, host: &str, role: &Arc<RoleInstance>) {
         self.with_host(host, |h| {
             h.roles_run.entry(Self::role_key(role)).or_insert_with(|| role.clone());
         });
@@ -503,7 +498,7 @@ impl Progress {
 
     /// Returns true if this use of a role should be skipped as a duplicate: it or one of its parent
     /// roles runs only once, and another use of that role has already run on the host.
-    pub fn is_duplicate_role(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
+    pub(crate) fn is_duplicate_role(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
         let mut run_once_roles =
             std::iter::successors(role, |r| r.parent.as_ref()).filter(|r| r.once).peekable();
         run_once_roles.peek().is_some()
@@ -523,7 +518,7 @@ impl Progress {
     }
 
     /// Returns true if a role or one of its parent roles has ended on the host.
-    pub fn has_role_ended(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
+    pub(crate) fn has_role_ended(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
         let mut chain = std::iter::successors(role, |r| r.parent.as_ref());
         role.is_some()
             && self.with_host(host, |h| {
@@ -534,7 +529,7 @@ impl Progress {
     }
 
     /// Records that the host did not reach a task.
-    pub fn mark_task_unreached(&self, host: &str, name: impl FnOnce() -> String) {
+    pub(crate) fn mark_task_unreached(&self, host: &str, name: impl FnOnce() -> String) {
         self.with_host(host, |h| {
             h.unreached_count += 1;
             h.first_unreached.get_or_insert_with(name);
@@ -550,7 +545,7 @@ impl Progress {
     }
 
     /// Records that the running task has finished.
-    pub fn end_task(&self, host: &str) {
+    pub(crate) fn end_task(&self, host: &str) {
         self.with_host(host, |h| h.current = None);
     }
 
@@ -587,7 +582,7 @@ impl Progress {
     }
 
     /// Records a skipped task.
-    pub fn record_skipped(&self, host: &str, task: &Task, name: &str, location: &str) {
+    pub(crate) fn record_skipped(&self, host: &str, task: &Task, name: &str, location: &str) {
         self.with_host(host, |h| h.declared.record_skipped(task, name, location));
     }
 
@@ -626,7 +621,7 @@ impl Progress {
     }
 
     /// Updates a host's counts.
-    pub fn update_counts(&self, host: &str, change: impl FnOnce(&mut Counts)) {
+    pub(crate) fn update_counts(&self, host: &str, change: impl FnOnce(&mut Counts)) {
         self.with_host(host, |h| {
             let before = h.counts;
             change(&mut h.counts);
@@ -642,13 +637,13 @@ impl Progress {
     }
 
     /// Returns true if nothing is known to have changed on any host.
-    pub fn has_no_known_changes(&self) -> bool {
+    pub(crate) fn has_no_known_changes(&self) -> bool {
         let total = lock(&self.total);
         total.changed + total.undecided == 0
     }
 
     /// Returns true if nothing that was done or planned so far can affect a later task.
-    pub fn has_no_possible_effects(&self) -> bool {
+    pub(crate) fn has_no_possible_effects(&self) -> bool {
         let total = lock(&self.total);
         total.changed + total.unknown == 0
     }
@@ -659,7 +654,6 @@ impl Progress {
     }
 
     /// Returns true if the plan registers the result of a command that `--observe` can run.
-    #[doc(hidden)]
     pub fn has_observable_command(&self) -> bool {
         self.has_observable_command.load(Ordering::Relaxed)
     }
@@ -671,7 +665,7 @@ impl Progress {
 
     /// Returns one host's result counts and why it left the play, if it did; `None` if it has no
     /// part in the run.
-    pub fn counts_of(&self, host: &str) -> Option<(Counts, Option<HostExit>)> {
+    pub(crate) fn counts_of(&self, host: &str) -> Option<(Counts, Option<HostExit>)> {
         lock(&self.hosts).get(host).map(|h| (h.counts, h.host_exit))
     }
 }

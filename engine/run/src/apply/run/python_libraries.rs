@@ -190,7 +190,7 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
 
 /// Adds the built-in replacements for the `ansible` package, under the archive path `package`.
 fn add_ansible_shims(package: &str, files: &mut Files) {
-    for (name, text) in language::unstable::python_stand_ins() {
+    for (name, text) in language::plugins::python_stand_ins() {
         let Some(submodule) = name.strip_prefix("ansible") else { continue };
         let suffix = if stand_ins::is_package(name) { "/__init__.py" } else { ".py" };
         let path = format!("{package}{}{suffix}", submodule.replace('.', "/"));

@@ -18,11 +18,11 @@ use language::locks::lock;
 use plan::event::TaskInfo;
 use protocol::change::{Change, Field};
 use protocol::hash_map::HashMap;
-use protocol::messages::Status;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::Map;
-use protocol::wire::{Inspection, Mode, Operation, Permission, ProcessSettings, Request, Secrecy};
-use remote::unstable::send_request;
+use protocol::wire::{
+    Inspection, Mode, Operation, Permission, ProcessSettings, Request, Secrecy, Status,
+};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use transport::ConnectionKind;
@@ -262,13 +262,13 @@ impl Run {
                 secrecy: Secrecy { has_secrets: call.has_secrets, ..Secrecy::default() },
                 ..Request::for_module(id, &call.module, args, mode, Permission::ReadOnly)
             });
-            let result = send_request(&self.remotes, connection, user.as_ref(), request).await;
+            let result = self.remotes.send_request(connection, user.as_ref(), request).await;
             failed_logins.extend(result.as_ref().err().map(|error| (&call.target, error.clone())));
             sent.push(result);
         }
         let mut answers = Vec::new();
         for request in sent {
-            let response = async { Ok(request?.wait().await?.response) }.await;
+            let response = async { Ok(request?.wait().await?) }.await;
             answers
                 .push(response.map(|it| matches!(it.status, Status::Done).then_some(it.changes)));
         }
@@ -317,12 +317,12 @@ mod tests {
     #[test]
     fn only_a_new_old_state_is_a_foreign_change() {
         let file = |field: &str, before: &str| {
-            Change::new(Update, "file", "/a").field(field, before, Value::Null)
+            Change::new(Update, Kind::File, "/a").field(field, before, Value::Null)
         };
         let unit = |before: &str| {
-            Change::new(Update, "unit", "a.service").field("state", before, Value::Null)
+            Change::new(Update, Kind::Unit, "a.service").field("state", before, Value::Null)
         };
-        let creation = Change::new(Create, "file", "/a");
+        let creation = Change::new(Create, Kind::File, "/a");
         for (baseline, present, is_foreign) in [
             (vec![], file("content", "hotfix"), true),
             (vec![file("content", "old")], file("content", "old"), false),

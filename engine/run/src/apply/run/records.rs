@@ -19,7 +19,7 @@ pub(crate) mod undo;
 mod waits;
 
 use former_names::FormerNames;
-use host::unstable::PartSummary;
+use host::ledger::PartSummary;
 use journal::Journal;
 use ledger::RunStart;
 use partial_plays::PartialPlays;

@@ -12,14 +12,14 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use language::diagnostic::Result;
 use language::locks::lock;
-use language::unstable::url_passwords;
+use language::url_passwords;
 use language::vault::{REDACTED, Redaction, Vault};
 use playbook::SECRET_NAME_PARTS;
+use protocol::caseless;
 use protocol::change::{Change, Field};
-use protocol::messages::{Response, Status};
-use protocol::model::kind::Kind;
-use protocol::unstable::caseless;
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
+use protocol::wire::{Response, Status};
 use public_text::PublicText;
 use std::collections::HashSet;
 use std::ops::Range;
@@ -116,7 +116,7 @@ impl Redactor {
         let parts: Vec<Value> = parts
             .iter()
             .filter(|part| !is_document(part))
-            .map(|part| Value::Str(part.clone()).into_secret())
+            .map(|part| Value::Str(part.clone().into()).into_secret())
             .collect();
         Redactor::of(&parts, &Vault::default())
     }
@@ -293,7 +293,7 @@ impl Redactor {
 
     /// Redacts the secrets in a change's name and fields.
     pub(crate) fn redact_change(&self, change: &mut Change) {
-        let name = if self.has_secret_command && Kind::of(&change.kind) == Kind::Command {
+        let name = if self.has_secret_command && change.kind.get() == Kind::Command {
             REDACTED.into()
         } else {
             self.redact_name(&change.name)
@@ -375,7 +375,9 @@ impl Redactor {
             _ if value.is_withheld() && mark(value.disclosed()).has_secret() => {
                 value.clone().into_secret()
             }
-            Value::Str(text) if self.reveals_secret(text, origin, public) => {
+            _ if let Some(text) = value.scalar_text()
+                && self.reveals_secret(text, origin, public) =>
+            {
                 value.clone().into_secret()
             }
             Value::List(items) => Value::list(items.iter().map(mark)),
@@ -412,7 +414,7 @@ mod tests {
         returns.insert("rc".into(), Value::Int(1));
         let failure =
             Failure { returns, ..Failure::new("mysql -pS3cret! db: refused").hint("S3cret!?") };
-        let change = Change::new(Action::Run, "command", "mysql -pS3cret! db").field(
+        let change = Change::new(Action::Run, Kind::Command, "mysql -pS3cret! db").field(
             "x",
             Value::Null,
             "S3cret!",
@@ -522,7 +524,7 @@ mod tests {
     fn an_edit_stays_visible_beside_a_known_secret() {
         let shown = |before: &str, after: &str| {
             let mut change =
-                Change::new(Action::Update, "file", "/a").field("content", before, after);
+                Change::new(Action::Update, Kind::File, "/a").field("content", before, after);
             redactor_for(&serde_json::json!({"line": "b=production"}), &[])
                 .redact_change(&mut change);
             change.fields[0].after.displayable_text().map(str::to_owned)

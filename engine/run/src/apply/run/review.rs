@@ -5,14 +5,13 @@ use super::redaction::Redactor;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::disclosure::apply_diff_keyword;
-use host::processes::background::ASYNC_WRAPPER_MODULE;
 use plan::PlannedResult;
 use plan::calls::{Call, Grant};
 use plan::compare::{CallStatus, Guard, TaskReview};
 use plan::event::{Changed, TaskInfo};
 use protocol::change::Change;
 use protocol::model::task_permit::TaskPermit;
-use protocol::wire::{Permission, Request};
+use protocol::wire::{Operation, Permission, Request};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -33,8 +32,6 @@ pub(crate) struct Reviewer<'a> {
     pub(crate) delegate: Option<String>,
     /// Redact changes in the same way as the plan did.
     pub(crate) redactors: Vec<Arc<Redactor>>,
-    /// True if the task's result may hide what it does, as `changed_when` can.
-    pub(crate) may_hide_changes: bool,
     /// The call that makes the changes.
     pub(crate) call: Option<Call>,
 }
@@ -56,7 +53,7 @@ impl Run {
             diff: None,
             delegate: None,
             redactors: Vec::new(),
-            may_hide_changes: false,
+
             call: None,
         })
     }
@@ -119,14 +116,7 @@ impl Reviewer<'_> {
     }
 
     /// Returns true if the task may make these changes. Otherwise the host is stopped.
-    pub(crate) async fn approve(&self, mut changes: Vec<Change>) -> bool {
-        if self.may_hide_changes && self.review().is_legacy() {
-            // Earlier releases left these out of their plans.
-            let is_temporary_file =
-                modules::registry::traits(playbook::short_name(&self.task.module))
-                    .returns_temporary_path;
-            changes.retain(|change| !change.may_be_no_op() && !is_temporary_file);
-        }
+    pub(crate) async fn approve(&self, changes: Vec<Change>) -> bool {
         let (found, call) = (self.to_plan_row(changes), self.call_status());
         self.guard.approve_call(self.task, self.host, found, call).await
     }
@@ -163,7 +153,7 @@ impl Reviewer<'_> {
             .options
             .fingerprinter
             .as_ref()
-            .map(|sealer| sealer.fingerprint_changes(&outcome.changes, self.hidden))
+            .map(|fingerprinter| fingerprinter.fingerprint_changes(&outcome.changes, self.hidden))
             .unwrap_or_default();
         PlannedResult::of(&result)
     }
@@ -172,9 +162,10 @@ impl Reviewer<'_> {
     /// it is one item of a loop.
     pub(crate) fn restrict(&self, request: &mut Request, loop_subject: Option<&str>) {
         let review = self.review();
-        let key = self.run.options.fingerprinter.as_ref().map_or("", |sealer| sealer.key());
+        let key =
+            self.run.options.fingerprinter.as_ref().map_or("", |fingerprinter| fingerprinter.key());
         // An async job cannot ask the controller about the changes that an excerpt leaves out.
-        let subject = loop_subject.filter(|_| request.module != ASYNC_WRAPPER_MODULE);
+        let subject = loop_subject.filter(|_| !matches!(request.operation, Operation::StartJob(_)));
         // The agent cannot compare arguments, so it must ask about a call whose arguments differ.
         let permit = if self.is_call_unreviewed() {
             TaskPermit::default()

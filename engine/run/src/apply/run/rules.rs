@@ -1,7 +1,7 @@
 //! Enforces the restrictions of the inventory and of `--fail-on` during a run.
 
 use super::Run;
-use crate::rules::unstable::unknown_kind_warnings;
+use crate::rules::ineffective::unknown_kind_warnings;
 use crate::rules::{HostRules, REQUIRE_PLAN};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{lock, read};

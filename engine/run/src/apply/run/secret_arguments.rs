@@ -45,7 +45,11 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
             }
             Value::Str(text) if text.len() < MIN_SECRET_BYTES => false,
             Value::Str(text) if LOOPBACK_HOSTS.contains(&&**text) => false,
-            Value::Str(_) | Value::List(_) | Value::Map(_) => {
+            Value::Str(_)
+            | Value::BigInt(_)
+            | Value::Temporal(_)
+            | Value::List(_)
+            | Value::Map(_) => {
                 is_hidden
                     && !is_public_argument(module, name, value)
                     && argument.is_none_or(|argument| argument.kind != PathBuf::KIND)
@@ -63,7 +67,7 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
 pub(crate) fn with_kubernetes_secrets_marked(module: &str, args: Map) -> Map {
     let is_kubernetes =
         module.starts_with("k8s") || module.starts_with("helm") || module == "kubernetes";
-    if is_kubernetes { modules::containers::kubernetes::secrets::mark_secrets(args) } else { args }
+    if is_kubernetes { containers::kubernetes::secrets::mark_secrets(args) } else { args }
 }
 
 #[cfg(test)]

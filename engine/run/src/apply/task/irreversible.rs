@@ -7,7 +7,7 @@ use crate::apply::outcome::TaskOutcome;
 use plan::event::{Changed, Status, TaskResult};
 use playbook::{controller_actions, short_name};
 use protocol::change::Action;
-use protocol::messages::PendingHandler;
+use protocol::wire::PendingHandler;
 
 /// Records a finished task as irreversible if it reports a command, or a change that it does not
 /// describe.

@@ -16,7 +16,7 @@ use language::diagnostic::{Kind, Result};
 use language::locks::lock;
 use language::template::Condition;
 use plan::event::{Event, Status};
-use protocol::unstable::FINAL_FAILURE_KEY;
+use protocol::outcome::FailureCause;
 use protocol::value::Value;
 use std::time::{Duration, Instant};
 
@@ -45,7 +45,7 @@ impl TaskContext<'_> {
                 self.run.records.journal.discard_attempt(self.host, step_count);
             }
             let mut result = self.run_attempt(scope).await;
-            let is_final = result.returns.shift_remove(&Value::str(FINAL_FAILURE_KEY)).is_some();
+            let is_final = result.cause == Some(FailureCause::DeadService);
             if self.is_speculation_invalid(scope) {
                 return self.apply_result_conditions(scope, result);
             }
@@ -77,7 +77,8 @@ impl TaskContext<'_> {
                 _ => outcome.status != Status::Failed,
             };
             // `stands` is true if the interrupted run continued although the step failed.
-            if !has_succeeded && replayed.is_some_and(|earlier| earlier.finished && !earlier.stands)
+            if !has_succeeded
+                && replayed.is_some_and(|earlier| earlier.finished && !earlier.is_failure_final)
             {
                 // This result was replayed from the interrupted run, which had not finished
                 // retrying. Continue with the next attempt.

@@ -57,9 +57,6 @@ impl TaskContext<'_> {
 
     /// Shows a skipped removal to the reviewer, or a program, of which nobody can tell what it destroys.
     fn list_skipped(&self, scope: &HostScope, change: Change) {
-        if self.run.options.lists_as_released && !self.run.mode.will_be_applied() {
-            return;
-        }
         let action =
             UnreportedChange { change, unknown: true, delegate: changed_delegate(self, scope) };
         let outcome = TaskOutcome {

@@ -131,7 +131,7 @@ impl TaskContext<'_> {
     /// and runs with `--target` are exempt.
     pub(crate) fn fail_if_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
         let may_be_unknown = !self.run.mode.is_apply()
-            || self.task_info.checks
+            || self.task_info.is_check_mode
             || !self.run.options.targets.is_empty();
         match outcome.status {
             Status::Unknown if !may_be_unknown => {

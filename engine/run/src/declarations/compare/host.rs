@@ -6,7 +6,7 @@ use crate::declarations::{Attribute, Category, Declaration, UNKNOWN_INCLUDE_KIND
 use indexmap::IndexMap;
 use plan::review::MISSING_ROLE_KIND;
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::Value;
 use std::collections::HashSet;
 use std::io;

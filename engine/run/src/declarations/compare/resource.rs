@@ -3,9 +3,9 @@
 use crate::declarations::{Attribute, Category, Declaration, Origin, UNRECORDED_FACT};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
-use protocol::model::kind::{Kind, RECREATED_FIELD};
-use protocol::unstable::withheld::NOT_SHOWN;
+use protocol::kind::{Kind, RECREATED_FIELD};
 use protocol::value::{UNKNOWN_PLACEHOLDER, Value};
+use protocol::withheld::NOT_SHOWN;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
@@ -474,7 +474,7 @@ fn attribute_field(
             list.items.iter().flat_map(|item| [item.trim_end(), "\n"]).collect::<String>().into()
         }
         Some(attribute) => Value::Str(
-            attribute.with_expressions.as_ref().unwrap_or(&attribute.display_value).clone(),
+            attribute.with_expressions.as_ref().unwrap_or(&attribute.display_value).clone().into(),
         ),
         None if has_lines => format!("{NOT_DECLARED}\n").into(),
         None => NOT_DECLARED.into(),

@@ -3,7 +3,7 @@
 use crate::declarations::spool::Index;
 use indexmap::{IndexMap, IndexSet};
 use plan::review::VariableChange;
-use protocol::unstable::withheld::NOT_SHOWN;
+use protocol::withheld::NOT_SHOWN;
 use std::collections::BTreeSet;
 
 /// Returns the changes in the playbooks that run on a host in both revisions.

@@ -7,7 +7,7 @@ use super::{
 use crate::graph::{Cached, Context, Section, SectionKind, Step, StepKind};
 use crate::vars::{Fleet, HostScope, PlayInstance};
 use language::diagnostic::{Diagnostic, Result};
-use language::unstable::offline::{self, Cause, CauseKind};
+use language::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
 use playbook::walk::{Inclusion, inclusion};
 use playbook::{Block, Item, Keywords, Task, library};

@@ -2,7 +2,7 @@
 
 use crate::graph::Context;
 use crate::vars::PlayInstance;
-use language::diagnostic::{Diagnostic, Kind};
+use language::diagnostic::{Cause, Diagnostic, Kind};
 use language::files::planned::{self, PathLookup};
 use language::source::SourceLocation;
 use playbook::search;
@@ -10,7 +10,11 @@ use std::path::PathBuf;
 
 /// Finds the file for an import or include: next to the including file, in the role's `tasks`, or
 /// next to the playbook.
-pub fn find_task_file(name: &str, context: &Context, play: &PlayInstance) -> Option<PathBuf> {
+pub(crate) fn find_task_file(
+    name: &str,
+    context: &Context,
+    play: &PlayInstance,
+) -> Option<PathBuf> {
     match planned::first_existing(candidates(name, context, play), true) {
         PathLookup::There(path) => Some(path),
         PathLookup::Missing | PathLookup::Open(_) => None,
@@ -45,7 +49,7 @@ pub fn missing_file_error(
     let last = paths.last().map(|path| {
         std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string()
     });
-    Box::new(error.with_ansible_message(format!(
+    Box::new(error.caused_by(Cause::MissingFile).with_ansible_message(format!(
         "Could not find or access '{}' on the Ansible Controller.",
         last.unwrap_or_default()
     )))

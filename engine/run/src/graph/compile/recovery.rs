@@ -3,8 +3,8 @@
 use super::{Expansion, MAX_NESTING_DEPTH, PlayExpander};
 use crate::graph::{Context, StepKind};
 use language::diagnostic::Result;
+use language::offline;
 use language::source::SourceLocation;
-use language::unstable::offline;
 use playbook::{Item, substitute};
 
 impl PlayExpander<'_> {

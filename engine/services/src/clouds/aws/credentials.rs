@@ -9,9 +9,6 @@ use crate::{Environment, Failure, Result};
 use serde_json::Value as Json;
 use std::process::Command;
 
-#[doc(hidden)]
-pub use crate::compat::clouds_aws_credentials::*;
-
 /// Limits role chaining through `source_profile`, which could otherwise loop forever.
 const MAX_ROLE_CHAIN_DEPTH: usize = 10;
 

@@ -75,7 +75,7 @@ impl Profiles {
 
     /// Returns a setting of the section `[kind name]`, such as `[sso-session x]`; `None` if it is
     /// missing or empty.
-    pub fn get_in_section(&self, kind: &str, name: &str, key: &str) -> Option<&str> {
+    pub(crate) fn get_in_section(&self, kind: &str, name: &str, key: &str) -> Option<&str> {
         self.sections
             .get(&format!("{kind} {name}"))?
             .get(key)

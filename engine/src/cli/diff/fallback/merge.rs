@@ -1,10 +1,10 @@
 //! Adds the results of an assumption to a report.
 
 use crate::cli::diff::outcome::Outcome;
-use plan::annotations::Annotations;
+use plan::document::PlanDocument;
 use plan::event::{Changed, Status};
 use plan::review::{ChangedFile, FileStatus, RemovedCommand};
-use plan::{Plan, PlannedPlay, PlannedResult, UndeclaredResources};
+use plan::{PlannedPlay, PlannedResult, UndeclaredResources};
 use serde_json::json;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::Path;
@@ -118,10 +118,11 @@ impl Assumed {
         self.has_findings() && self.files.iter().any(|file| Path::new(&file.path) == path)
     }
 
-    pub(in crate::cli::diff) fn add_to(mut self, plan: &mut Plan, annotations: &mut Annotations) {
-        self.remove_explained_results(plan, annotations);
+    pub(in crate::cli::diff) fn add_to(mut self, document: &mut PlanDocument) {
+        self.remove_explained_results(document);
+        let plan = &mut document.plan;
         for play in self.plays {
-            annotations.assumptions.insert(plan.plays.len(), self.label.clone());
+            document.assumptions.insert(plan.plays.len(), self.label.clone());
             plan.plays.push(play);
         }
         let add_label = |text: &mut String| {
@@ -132,8 +133,8 @@ impl Assumed {
         self.removed_commands.iter_mut().map(|it| &mut it.description).for_each(add_label);
         plan.left.append(&mut self.left);
         plan.warnings.extend(self.failures);
-        annotations.placeholder_hosts.append(&mut self.placeholders);
-        let Some(review) = &mut annotations.review else { return };
+        document.placeholder_hosts.append(&mut self.placeholders);
+        let Some(review) = &mut document.review else { return };
         review.removed_commands.append(&mut self.removed_commands);
         // Such a file keeps its reason, so it is listed as one that may have more effects.
         for file in review.files.iter_mut().filter(|file| file.status == FileStatus::NotEvaluated) {
@@ -144,14 +145,15 @@ impl Assumed {
     }
 
     /// Removes the unknown results that the assumed ones repeat with more detail.
-    fn remove_explained_results(&self, plan: &mut Plan, annotations: &Annotations) {
+    fn remove_explained_results(&self, document: &mut PlanDocument) {
+        let plan = &mut document.plan;
         let mut assumed: HashMap<(&str, &str), Vec<&PlannedResult>> = HashMap::new();
         for task in self.plays.iter().flat_map(|play| &play.tasks) {
             for (host, row) in &task.hosts {
                 assumed.entry((&task.place, host)).or_default().push(row);
             }
         }
-        let own_plays = annotations.assumptions.keys().next().copied().unwrap_or(plan.plays.len());
+        let own_plays = document.assumptions.keys().next().copied().unwrap_or(plan.plays.len());
         for play in &mut plan.plays[..own_plays] {
             for task in &mut play.tasks {
                 task.hosts.retain(|host, row| {

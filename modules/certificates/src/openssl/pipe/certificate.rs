@@ -9,6 +9,7 @@ use contract::{arguments, module};
 use host::Host;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 
 choices! { pub enum Provider { OwnCa = "ownca", SelfSigned = "selfsigned" } }
@@ -49,7 +50,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome_for(content));
     }
     let action = if args.own.content.is_some() { Action::Update } else { Action::Create };
-    host.record_change(Change::new(action, "certificate", args.own.provider.word()));
+    host.record_change(Change::new(action, Kind::Certificate, args.own.provider.word()));
     match generated {
         Some(generated) if host.is_live() => Ok(outcome_for(&String::from_utf8_lossy(&generated))),
         _ => Ok(input_paths_outcome(&args.base).with_unknown("certificate")),

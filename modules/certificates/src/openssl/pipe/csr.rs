@@ -5,6 +5,7 @@ use super::piped;
 use contract::{arguments, module};
 use host::Host;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
@@ -35,7 +36,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.base.common_name.clone().unwrap_or_default();
     host.record_change(Change::new(
         if args.own.content.is_some() { Action::Update } else { Action::Create },
-        "request for a certificate",
+        Kind::CertificateRequest,
         name,
     ));
     match generated {

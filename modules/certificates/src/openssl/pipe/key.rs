@@ -9,6 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
 use host::Host;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -53,7 +54,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let keep_existing = matches!(key_action, KeyAction::Keep);
     if !keep_existing {
         let action = if existing.is_some() { Action::Update } else { Action::Create };
-        host.record_change(Change::new(action, "private key", key_args.kind.word()));
+        host.record_change(Change::new(action, Kind::PrivateKey, key_args.kind.word()));
         if !host.is_live() {
             return Ok(base_outcome(key_args)
                 .with_unknown("privatekey")

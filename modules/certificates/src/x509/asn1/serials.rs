@@ -3,9 +3,6 @@
 use crate::x509::asn1::decode::{colon_hex, decode_unsigned_integer};
 use protocol::value::Value;
 
-#[doc(hidden)]
-pub use crate::compat::x509_asn1_serials::*;
-
 /// Converts a decimal serial number to colon-separated hex: `12345` becomes `30:39`. Returns `None`
 /// unless it is all digits.
 pub fn decimal_to_colon_hex(digits: &str) -> Option<String> {

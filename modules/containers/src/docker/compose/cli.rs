@@ -4,7 +4,7 @@ use super::project::Project;
 use super::{Args, Build, Pull, Recreate, State, last_line};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -128,8 +128,7 @@ impl<'a> Compose<'a> {
     ) -> Result<(), ModuleError> {
         let is_recreated =
             change.fields.iter().any(|field| field.after.as_str() == Some("recreated"));
-        if Kind::of(&change.kind) != Kind::Container
-            || change.action != Action::Create && !is_recreated
+        if change.kind.get() != Kind::Container || change.action != Action::Create && !is_recreated
         {
             return Ok(());
         }

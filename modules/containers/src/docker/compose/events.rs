@@ -1,7 +1,7 @@
 //! Turns Compose's progress messages into changes.
 
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::Value;
 
 /// The kinds of resources in progress messages.

@@ -38,7 +38,7 @@ impl Project {
             (None, Some(definition)) if args.files.is_empty() => {
                 let scratch = PrivateDirectory::new()?;
                 // JSON is valid YAML.
-                let text = Value::from(definition.clone()).to_json().to_string();
+                let text = Value::from(definition.clone()).to_json_text();
                 write(&scratch.path().join(DEFAULT_FILES[0]), text.as_bytes())?;
                 (scratch.path().to_path_buf(), Some(scratch))
             }

@@ -11,6 +11,7 @@ use super::status::Status;
 use host::Host;
 use host::clients::docker::{DockerRequest, demultiplex_output, url_encode};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -195,7 +196,7 @@ impl ContainerTask<'_> {
             let stop_query =
                 self.args.stop_timeout.map_or(String::new(), |seconds| format!("?t={seconds}"));
             let call = DockerRequest {
-                patience: self.stop_request_timeout(),
+                read_timeout: self.stop_request_timeout(),
                 ..DockerRequest::new("POST", format!("/containers/{id}/restart{stop_query}"))
             };
             host.docker_modify(&self.engine, &call)?
@@ -227,7 +228,7 @@ impl ContainerTask<'_> {
         host: &mut Host,
     ) -> Result<(i64, String), ModuleError> {
         let call = DockerRequest {
-            patience: Some(Duration::ZERO),
+            read_timeout: Some(Duration::ZERO),
             ..DockerRequest::new("POST", format!("/containers/{id}/wait"))
         };
         let wait_result = host
@@ -308,7 +309,7 @@ impl ContainerTask<'_> {
             format!("/containers/{id}/stop{time}")
         };
         let call = DockerRequest {
-            patience: self.stop_request_timeout(),
+            read_timeout: self.stop_request_timeout(),
             ..DockerRequest::new("POST", path)
         };
         let response = host.docker_modify(&self.engine, &call)?.unwrap_or_default();
@@ -331,7 +332,7 @@ impl ContainerTask<'_> {
             return Ok(());
         }
         let before = Status::of(container).as_str();
-        let change = Change::new(Action::Delete, "container", self.args.name.as_str()).field(
+        let change = Change::new(Action::Delete, Kind::Container, self.args.name.as_str()).field(
             "state",
             before,
             Value::Null,

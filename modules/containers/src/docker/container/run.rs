@@ -19,9 +19,10 @@ use crate::docker::image::pull::PullPolicy;
 use host::Host;
 use host::clients::docker::{Engine, url_encode};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::Value;
+use protocol::withheld::withhold_old_value;
 use serde_json::{Value as Json, json};
 
 /// A `docker_container` task with its Docker connection and comparison modes.
@@ -161,7 +162,7 @@ impl ContainerTask<'_> {
         )?;
         let mut change = Change::new(
             if is_new { Action::Create } else { Action::Update },
-            "container",
+            Kind::Container,
             args.name.as_str(),
         );
         if is_new {

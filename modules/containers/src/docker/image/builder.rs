@@ -6,6 +6,7 @@ use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
@@ -53,7 +54,7 @@ pub(super) fn build_or_load(
         if host.run_if_live(work)? {
             let after = find_image(name, engine, host)?.unwrap_or_default();
             if after["Id"] != before {
-                host.record_change(Change::new(Action::Update, "image", name).field(
+                host.record_change(Change::new(Action::Update, Kind::Image, name).field(
                     "id",
                     json_to_value(&before),
                     json_to_value(&after["Id"]),
@@ -63,13 +64,13 @@ pub(super) fn build_or_load(
         }
         host.record_unpredictable(Change::new(
             Action::Run,
-            "command",
+            Kind::Command,
             format!("make the image {name} again"),
         ));
         return Ok(None);
     }
     let unknown = Value::unknown(format!("the image {name}"));
-    let change = Change::new(Action::Create, "image", name).field(
+    let change = Change::new(Action::Create, Kind::Image, name).field(
         "id",
         json_to_value(&before),
         unknown.clone(),
@@ -170,7 +171,7 @@ fn run_build(
         .collect();
     let call = DockerRequest {
         body: Some((context, "application/x-tar")),
-        patience: request_timeout,
+        read_timeout: request_timeout,
         headers,
         ..DockerRequest::new("POST", format!("/build?{query}"))
     };

@@ -10,6 +10,7 @@ use host::clients::docker::{DockerRequest, Engine, url_encode};
 use host::overlay::creators::HostObject;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -143,7 +144,7 @@ pub(crate) fn ensure_pulled(
                 // Without a remote digest, only pulling reveals whether the image changed.
                 let pulled = pull_image(name, platform, engine, host)?;
                 if pulled["Id"] != before {
-                    host.record_change(Change::new(Action::Update, "image", name).field(
+                    host.record_change(Change::new(Action::Update, Kind::Image, name).field(
                         "id",
                         json_to_value(&before),
                         json_to_value(&pulled["Id"]),
@@ -155,7 +156,7 @@ pub(crate) fn ensure_pulled(
         }
     }
     let action = if existing.is_some() { Action::Update } else { Action::Create };
-    let change = Change::new(action, "image", name).field(
+    let change = Change::new(action, Kind::Image, name).field(
         "id",
         json_to_value(&before),
         Value::unknown(format!("the image {name}")),
@@ -249,7 +250,7 @@ fn pull_image(
             engine,
             &DockerRequest {
                 headers,
-                patience: request_timeout,
+                read_timeout: request_timeout,
                 ..DockerRequest::new("POST", path)
             },
         )?
@@ -358,6 +359,7 @@ fn base64_json(json: &Json) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use host::ModuleRun;
 
     #[test]
     fn registries_of_images() {
@@ -403,7 +405,9 @@ mod tests {
         let config = json!({"auths": {"registry:5000": {"auth": auth("ci:secret")}, "https://index.docker.io/v1/": {"auth": auth("<token>:abc")}}});
         harness.write("config.json", config.to_string());
         let directory = harness.path("").display().to_string();
-        harness.host.begin_module_run(true, vec![("DOCKER_CONFIG".into(), directory)]);
+        harness
+            .host
+            .begin_module_run(ModuleRun::new(true, vec![("DOCKER_CONFIG".into(), directory)]));
         let read = |text: Option<String>| -> Json {
             let bytes = base64::engine::general_purpose::URL_SAFE
                 .decode(text.expect("a login"))

@@ -125,7 +125,7 @@ impl DiskUsage {
         // `verbose`.
         let path = if minor_version >= 52 { "/system/df?verbose=1" } else { "/system/df" };
         let call = DockerRequest {
-            patience: Some(engine.timeout.max(Duration::from_secs(600))),
+            read_timeout: Some(engine.timeout.max(Duration::from_secs(600))),
             ..DockerRequest::new("GET", path)
         };
         let mut sizes = HashMap::new();

@@ -7,6 +7,7 @@ use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
@@ -225,13 +226,13 @@ fn ensure_present(
             }
         }
         let mut change =
-            Change::new(Action::Create, "swarm", "swarm").field("state", state, "active");
+            Change::new(Action::Create, Kind::Swarm, "swarm").field("state", state, "active");
         for (option, _, value) in &settings {
             change = change.field(option, Value::Null, crate::docker::json_to_value(value));
         }
         host.perform_change(change, Value::str("active"), |host| {
             let call = DockerRequest {
-                patience: Some(Duration::from_secs(120)),
+                read_timeout: Some(Duration::from_secs(120)),
                 ..DockerRequest::post("/swarm/init", &body)
             };
             host.docker_modify(engine, &call)?
@@ -262,7 +263,7 @@ fn ensure_present(
         );
     }
     let mut after = existing["Spec"].clone();
-    let mut change = Change::new(Action::Update, "swarm", "swarm");
+    let mut change = Change::new(Action::Update, Kind::Swarm, "swarm");
     for (option, path, value) in differing {
         change = change.field(
             option,
@@ -360,12 +361,12 @@ fn join(
             body[key] = json!(given);
         }
     }
-    let change = Change::new(Action::Update, "swarm", "swarm")
+    let change = Change::new(Action::Update, Kind::Swarm, "swarm")
         .field("state", state, "active")
         .field("managers", Value::Null, managers.clone());
     host.perform_change(change, Value::str(PLANNED_JOIN_STATE), |host| {
         let call = DockerRequest {
-            patience: Some(Duration::from_secs(120)),
+            read_timeout: Some(Duration::from_secs(120)),
             ..DockerRequest::post("/swarm/join", &body)
         };
         host.docker_modify(engine, &call)?
@@ -397,10 +398,11 @@ fn leave(
             Outcome::new().with("actions", vec!["This node is not part of a swarm.".to_string()])
         );
     }
-    let change = Change::new(Action::Update, "swarm", "swarm").field("state", state, "inactive");
+    let change =
+        Change::new(Action::Update, Kind::Swarm, "swarm").field("state", state, "inactive");
     host.perform_change(change, Value::str("inactive"), |host| {
         let call = DockerRequest {
-            patience: Some(Duration::from_secs(120)),
+            read_timeout: Some(Duration::from_secs(120)),
             ..DockerRequest::new("POST", format!("/swarm/leave?force={}", args.force))
         };
         host.docker_modify(engine, &call)?
@@ -426,7 +428,7 @@ fn remove_node(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome,
     if existing.is_none() {
         return Ok(Outcome::new().with("actions", Value::list([])));
     }
-    let change = Change::new(Action::Delete, "swarm node", id.as_str()).field(
+    let change = Change::new(Action::Delete, Kind::SwarmNode, id.as_str()).field(
         "state",
         "present",
         Value::Null,

@@ -208,6 +208,7 @@ fn add_env_differences(name: &str, before: &Json, after: &Json, change: Change) 
 mod tests {
     use super::*;
     use protocol::change::Action;
+    use protocol::kind::Kind;
     use serde_json::json;
 
     /// Returns a service as Docker stores it, and the same service as the CLI sends it.
@@ -230,7 +231,7 @@ mod tests {
     }
 
     fn fields(stack: &Stack, wish: InterceptedRequest) -> Vec<(String, String, String)> {
-        let change = stack.diff_requests(&[wish], Change::new(Action::Update, "stack", "app"));
+        let change = stack.diff_requests(&[wish], Change::new(Action::Update, Kind::Stack, "app"));
         change
             .fields
             .into_iter()

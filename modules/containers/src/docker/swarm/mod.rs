@@ -11,6 +11,3 @@ pub mod service;
 mod service_info;
 pub mod spec;
 pub mod stack;
-
-#[doc(hidden)]
-pub use crate::compat::docker_swarm::*;

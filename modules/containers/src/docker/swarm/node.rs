@@ -7,6 +7,7 @@ use host::Host;
 use host::clients::docker::{DockerRequest, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
@@ -70,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => node["Spec"].clone(),
     };
     let mut after = before.clone();
-    let mut change = Change::new(Action::Update, "swarm node", key);
+    let mut change = Change::new(Action::Update, Kind::SwarmNode, key);
     for (field, path, wanted) in [
         ("availability", "Availability", args.availability.map(|a| a.word())),
         ("role", "Role", args.role.map(|r| r.word())),

@@ -64,7 +64,7 @@ pub(super) fn converge(
         if !is_up_to_date {
             let change = Change::new(
                 if wanted.present { Action::Update } else { Action::Delete },
-                &resource_kind,
+                resource_kind.as_str(),
                 *name,
             );
             host.perform_change(
@@ -92,7 +92,7 @@ pub(super) fn converge(
     };
     if !wanted.present {
         if !existing.is_empty() {
-            let change = Change::new(Action::Delete, &resource_kind, *name).field(
+            let change = Change::new(Action::Delete, resource_kind.as_str(), *name).field(
                 "state",
                 "present",
                 Value::Null,
@@ -149,7 +149,7 @@ pub(super) fn converge(
         .map_or(Value::Null, json_to_value);
     let change = Change::new(
         if newest.is_some() { Action::Update } else { Action::Create },
-        &resource_kind,
+        resource_kind.as_str(),
         *name,
     )
     .field("sha224", before, digest.as_str());

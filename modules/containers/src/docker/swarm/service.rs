@@ -11,9 +11,10 @@ use host::Host;
 use host::clients::docker::{DockerRequest, Engine, url_encode};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::unstable::withheld::withhold_old_value;
 use protocol::value::{Map, Value};
+use protocol::withheld::withhold_old_value;
 use serde_json::{Value as Json, json};
 use std::path::PathBuf;
 
@@ -289,7 +290,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if existing.is_null() {
             return Ok(build_outcome(Vec::new(), false, Value::map::<&str>([])));
         }
-        let change = Change::new(Action::Delete, "swarm service", key).field(
+        let change = Change::new(Action::Delete, Kind::SwarmService, key).field(
             "state",
             "present",
             Value::Null,
@@ -316,7 +317,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let must_recreate = !existing.is_null() && mode != args.mode.word();
     let mut change = Change::new(
         if existing.is_null() { Action::Create } else { Action::Update },
-        "swarm service",
+        Kind::SwarmService,
         key,
     );
     for option in differing {

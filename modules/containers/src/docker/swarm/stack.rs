@@ -11,6 +11,7 @@ use host::processes::environment::PrivateDirectory;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
@@ -87,7 +88,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = inspect_stack(&args.name, &engine, host)?;
     let requests = dry_run_deploy(args, &program, &files, &engine, host)?;
     let action = if before.services.is_empty() { Action::Create } else { Action::Update };
-    let change = before.diff_requests(&requests, Change::new(action, "stack", args.name.as_str()));
+    let change =
+        before.diff_requests(&requests, Change::new(action, Kind::Stack, args.name.as_str()));
     if change.fields.is_empty() {
         return Ok(Outcome::new().with("stack_spec_diff", Value::map::<&str>([])).with("rc", 0));
     }
@@ -127,7 +129,7 @@ fn compose_files(args: &Args, directory: &Path) -> Result<Vec<PathBuf>, ModuleEr
         }
         let file = directory.join(format!("{index}.yaml"));
         // JSON is valid YAML.
-        write(&file, entry.to_json().to_string().as_bytes())?;
+        write(&file, entry.to_json_text().as_bytes())?;
         Ok(file)
     };
     args.compose.iter().enumerate().map(file).collect()
@@ -289,7 +291,7 @@ fn remove(
     if !exists {
         return Ok(Outcome::new());
     }
-    let change = Change::new(Action::Delete, "stack", args.name.as_str()).field(
+    let change = Change::new(Action::Delete, Kind::Stack, args.name.as_str()).field(
         "state",
         "present",
         Value::Null,

@@ -33,7 +33,7 @@ fn created_changed_and_removed() {
         config_map_args(&server, json!({"a": "1", "b": "2"})),
     );
     assert_eq!(
-        (changes[0].action, changes[0].kind.as_str(), changes[0].name.as_str()),
+        (changes[0].action, changes[0].kind.name(), changes[0].name.as_str()),
         (Action::Create, "ConfigMap", "shop/web")
     );
     assert_eq!(changed_fields(&changes), ["metadata.labels", "data"]);

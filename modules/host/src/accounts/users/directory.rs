@@ -3,8 +3,8 @@
 use super::User;
 use crate::accounts::sources::{directory_account_failure, name_service_error};
 use crate::accounts::{Accounts, GROUP, GroupEntry, PasswdEntry, USER};
+use protocol::name_service::{self, Key};
 use protocol::outcome::ModuleError;
-use protocol::unstable::name_service::{self, Key};
 use protocol::value::Value;
 
 /// The overlay's kind for a local user whom a plan creates although the directory has the name.
@@ -12,7 +12,6 @@ const LOCAL_OVERRIDE: &str = "local user";
 
 impl Accounts<'_> {
     /// Looks up a user. If `only_local` is set, ignores the directory.
-    #[doc(hidden)]
     pub fn user_named(
         &mut self,
         name: &str,

@@ -4,6 +4,7 @@ use super::differences::{ChangeTool, Difference};
 use super::{DesiredUser, User, without_lock_prefix};
 use crate::accounts::{Accounts, has_program};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::Path;
@@ -34,7 +35,7 @@ impl Accounts<'_> {
             }
             self.host.require_unprotected(&Change::new(
                 Action::Delete,
-                "directory",
+                Kind::Directory,
                 &*user.entry.home,
             ))?;
             // A move across file systems copies the directory and then deletes it, including

@@ -2,7 +2,7 @@
 
 use super::Engine;
 use crate::clients::http::{Request, tls_handshake};
-use protocol::unstable::name_service::resolve_host;
+use protocol::name_service::resolve_host;
 use rustls::{ClientConnection, StreamOwned};
 use std::io::{self, Error, Read, Write};
 use std::net::{Shutdown, TcpStream};

@@ -11,9 +11,6 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-#[doc(hidden)]
-pub use crate::compat::clients_docker_rehearsal::*;
-
 /// How long the proxy waits for a request on an open connection.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -11,16 +11,13 @@ use crate::Host;
 use crate::overlay::footprint::Footprint;
 use connection::Connection;
 use protocol::change::Change;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use serde_json::Value as Json;
 use std::io::{Read, Write};
 use std::path::PathBuf;
 use std::time::Duration;
-
-#[doc(hidden)]
-pub use crate::compat::clients_docker::*;
 
 /// The maximum response size in bytes. Responses are held in memory.
 const MAX_RESPONSE_BYTES: usize = 1 << 30;
@@ -59,7 +56,7 @@ pub struct DockerRequest {
     /// Additional request headers.
     pub headers: Vec<(&'static str, String)>,
     /// Overrides the engine's timeout for this request. Zero means no timeout.
-    pub patience: Option<Duration>,
+    pub read_timeout: Option<Duration>,
     /// Standard input for a process in a container. The connection is upgraded to a raw stream to
     /// send it.
     pub stdin: Option<Vec<u8>>,
@@ -207,7 +204,7 @@ impl Host {
     pub fn record_unpredictable(&mut self, change: Change) {
         if !self.is_live() {
             // A query reaches only as far as its server.
-            let is_query = Kind::of(&change.kind) == Kind::Query;
+            let is_query = change.kind.get() == Kind::Query;
             let footprint = if is_query { Footprint::OBJECTS } else { Footprint::Anything };
             self.overlay().add_step(format!("`{}`", change.name), footprint);
         }
@@ -230,7 +227,7 @@ impl Host {
 }
 
 impl Engine {
-    /// Sends a request and returns the response. The timeout is the request's (`patience`) or else
+    /// Sends a request and returns the response. The timeout is the request's (`read_timeout`) or else
     /// the engine's, capped by `time_left`. The error names the engine's address and the cause.
     fn send_request(
         &self,
@@ -241,7 +238,7 @@ impl Engine {
             Some(version) => format!("/v{version}{}", request.path),
             None => request.path.clone(),
         };
-        let request_timeout = request.patience.unwrap_or(self.timeout);
+        let request_timeout = request.read_timeout.unwrap_or(self.timeout);
         let timeout = match (request_timeout.is_zero(), time_left) {
             (true, left) => left,
             (false, left) => Some(left.map_or(request_timeout, |left| request_timeout.min(left))),

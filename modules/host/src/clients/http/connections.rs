@@ -32,7 +32,6 @@ impl Request {
     /// Trusts the servers that Ansible's `uri` does, which also reads the system's certificate
     /// directories and accepts a common name. The libraries for cloud APIs, Docker and Kubernetes
     /// are stricter. The request gets connections of its own.
-    #[doc(hidden)]
     pub fn with_urllib_trust(mut self) -> Request {
         let socket = self.connections.and_then(|pool| pool.socket);
         self.connections =
@@ -83,7 +82,7 @@ impl PoolKey {
             client_certificate: request.client_certificate.clone(),
             pem: request.pem.clone(),
             server_name: request.server_name.clone(),
-            idle_timeout: request.patience,
+            idle_timeout: request.idle_timeout,
             user_agent: request.agent.clone(),
         }
     }
@@ -140,7 +139,7 @@ impl PooledClient {
                 .chain(UnixConnector(socket.clone()))
                 .chain(TcpConnector::default())
                 .chain(tls::TlsConnector::of(request));
-        let reason_phrase = ReasonPhraseRecorder::with_timeout(request.patience);
+        let reason_phrase = ReasonPhraseRecorder::with_timeout(request.idle_timeout);
         let connector = connector.chain(reason_phrase.clone()).chain(target_connector);
         let agent = match socket {
             Some(_) => ureq::Agent::with_parts(config, connector, NoResolver),
@@ -157,7 +156,7 @@ impl PooledClient {
     ) -> Result<Response<Body>, ureq::Error> {
         self.reason_phrase.clear();
         let (total_timeout, connect_timeout) =
-            (Some(request.timeout), Some(request.patience.min(request.timeout)));
+            (Some(request.timeout), Some(request.idle_timeout.min(request.timeout)));
         match &request.body {
             Some(body) => {
                 let http_request =

@@ -1,6 +1,6 @@
 //! Resolves the host in a URL through the machine's name service.
 
-use protocol::unstable::name_service::resolve_host;
+use protocol::name_service::resolve_host;
 use ureq::Error;
 use ureq::config::Config;
 use ureq::http::Uri;

@@ -13,9 +13,6 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-#[doc(hidden)]
-pub use crate::compat::files_attributes_flags::*;
-
 /// Each attribute's letter, kernel bit and name in task results, in `lsattr` order.
 const ATTRIBUTES: [(char, u32, &str); 21] = [
     ('s', 0x1, "zero"),
@@ -100,7 +97,7 @@ impl ChattrFlags {
 
     /// Applies these flags to a file or directory, as `chattr` does. Fails for anything else,
     /// symlinks included.
-    pub fn apply_to_path(self, path: &Path) -> io::Result<()> {
+    pub(crate) fn apply_to_path(self, path: &Path) -> io::Result<()> {
         let file = open(path)?;
         let current = calls::flags(&file)?;
         let new_flags = self.apply(current);
@@ -163,7 +160,7 @@ impl Files<'_> {
 
     /// Returns the `chattr` attribute bits of the entry that `stat` describes. `resolved` must
     /// contain no symlinks.
-    pub fn attribute_bits(&self, resolved: &Path, stat: &Stat) -> Option<u32> {
+    pub(crate) fn attribute_bits(&self, resolved: &Path, stat: &Stat) -> Option<u32> {
         if !matches!(stat.kind, FileKind::File | FileKind::Directory) {
             return None;
         }
@@ -178,7 +175,7 @@ impl Files<'_> {
 
     /// Adds an `attributes` field to `change` if `wanted` would alter the path's `chattr`
     /// attributes. Fails if the file system does not support them.
-    pub fn with_flags(
+    pub(crate) fn with_flags(
         &self,
         change: Change,
         resolved: &Path,

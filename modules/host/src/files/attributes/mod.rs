@@ -4,6 +4,3 @@ pub mod flags;
 pub mod mode;
 pub mod ownership;
 pub mod path_info;
-
-#[doc(hidden)]
-pub use crate::compat::files_attributes::*;

@@ -9,7 +9,7 @@ pub(crate) type IdLookup = Result<u32, ModuleError>;
 impl Files<'_> {
     /// Looks up the desired owner's UID and the desired group's GID; each is `None` if unspecified.
     /// In check mode, warns about accounts that do not exist.
-    pub fn resolve_owner_and_group(
+    pub(crate) fn resolve_owner_and_group(
         &mut self,
         desired: &DesiredPath,
     ) -> (Option<IdLookup>, Option<IdLookup>) {
@@ -17,7 +17,7 @@ impl Files<'_> {
             desired.owner.as_ref().map(|owner| self.host.account_lookup().require_uid(owner));
         let group =
             desired.group.as_ref().map(|group| self.host.account_lookup().require_gid(group));
-        if self.host.task.is_check_only {
+        if self.host.run.is_check_only {
             for (account_kind, id_label, name, found) in
                 [("user", "uid", &desired.owner, &owner), ("group", "gid", &desired.group, &group)]
             {

@@ -7,11 +7,8 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-#[doc(hidden)]
-pub use crate::compat::files_attributes_path_info::*;
-
 /// Formats permission bits as Ansible returns them, such as `0644` or `01777`.
-pub fn format_mode(mode: u32) -> String {
+pub(crate) fn format_mode(mode: u32) -> String {
     format!("0{:03o}", mode & 0o7777)
 }
 

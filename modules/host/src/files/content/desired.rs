@@ -7,25 +7,21 @@ use protocol::value::Value;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-#[doc(hidden)]
-pub use crate::compat::files_content_wanted::*;
-
 /// The maximum size in bytes of content that a change displays as text.
-pub const MAX_DISPLAYED_BYTES: u64 = 256 << 10;
+pub(crate) const MAX_DISPLAYED_BYTES: u64 = 256 << 10;
 
 /// The content to write to a file: either available locally, or too large to transfer until it is
 /// written.
-pub enum DesiredContent {
+pub(crate) enum DesiredContent {
     /// The complete content.
     Here(LargeContent),
     /// The digest and size of content that has not been transferred yet.
-    #[expect(missing_docs, reason = "the names are self-explanatory")]
     Sent { hash: String, size: u64 },
 }
 
 impl DesiredContent {
     /// Returns the size in bytes.
-    pub fn size(&self) -> u64 {
+    pub(crate) fn size(&self) -> u64 {
         match self {
             DesiredContent::Here(bytes) => bytes.len() as u64,
             DesiredContent::Sent { size, .. } => *size,
@@ -50,7 +46,7 @@ pub const AS_DECLARED: &str = "(as declared)";
 
 /// Formats content for display in a change: as text, or as a digest if it is binary, large or
 /// secret.
-pub fn display_content(bytes: &[u8], secret: bool) -> Value {
+pub(crate) fn display_content(bytes: &[u8], secret: bool) -> Value {
     let text = if secret || bytes.len() as u64 > MAX_DISPLAYED_BYTES {
         None
     } else {
@@ -66,7 +62,7 @@ pub fn describe_by_digest(bytes: &[u8], secret: bool) -> Value {
 }
 
 /// Returns `<algorithm>:<hash> (<size> bytes)` as a change shows it, marked as secret if `secret`.
-pub fn display_digest(hash: &str, size: u64, secret: bool) -> Value {
+pub(crate) fn display_digest(hash: &str, size: u64, secret: bool) -> Value {
     let value = Value::from(format!("{}:{hash} ({size} bytes)", digest::CONTENT_ALGORITHM));
     if secret { value.into_secret() } else { value }
 }

@@ -10,6 +10,4 @@ pub mod stamp;
 
 pub use crate::large_content;
 pub(super) use redaction::RedactedText;
-
-#[doc(hidden)]
-pub use crate::compat::files_content::*;
+pub use staged_program::StagedProgram;

@@ -1,24 +1,15 @@
 //! Redacts secrets in the file contents that a change displays.
 
 use super::desired::MAX_DISPLAYED_BYTES;
-use crate::Host;
 use crate::files::encoding::display_if_text;
 use protocol::model::text::Text;
 use protocol::value::SECRET_PLACEHOLDER;
 use std::collections::HashMap;
 
 /// The text that a module run writes, with its secrets redacted.
-pub(in crate::files) struct RedactedText(Text);
+pub(in crate::files) struct RedactedText<'a>(pub(in crate::files) &'a Text);
 
-impl Host {
-    /// Sets the redacted version of the text that this module run writes, to be shown in its diff.
-    #[doc(hidden)]
-    pub fn set_redacted_text(&mut self, text: Text) {
-        self.memory.module_run.set(RedactedText(text));
-    }
-}
-
-impl RedactedText {
+impl RedactedText<'_> {
     /// Returns redacted versions of a file's old and new text for a diff. Removed lines are
     /// redacted entirely, since any of them may have held a secret. Returns `None` if either text
     /// is too large or binary, or `after` does not match this redacted text.
@@ -62,7 +53,8 @@ mod tests {
 
     #[test]
     fn secrets_are_redacted_and_the_rest_is_shown() {
-        let redacted = RedactedText(read_text("colour = red\ntoken = (sensitive)\n\nsize = 3\n"));
+        let text = read_text("colour = red\ntoken = (sensitive)\n\nsize = 3\n");
+        let redacted = RedactedText(&text);
         let after = b"colour = red\ntoken = new\n\nsize = 3\n";
         let (before, now) = redacted
             .redacted_versions(b"colour = green\ntoken = old\n\nsize = 3\n", after)
@@ -86,7 +78,8 @@ mod tests {
 
     #[test]
     fn known_secret_is_redacted_everywhere() {
-        let redacted = RedactedText(read_text("green\n(sensitive)\n"));
+        let text = read_text("green\n(sensitive)\n");
+        let redacted = RedactedText(&text);
         assert_eq!(
             redacted.redacted_versions(b"green\n", b"green\ngreen\n").unwrap().0,
             "(sensitive)\n"
@@ -95,7 +88,8 @@ mod tests {
 
     #[test]
     fn text_that_looks_like_a_placeholder_matches_only_itself() {
-        let redacted = RedactedText(Text::literal("(sensitive)\n"));
+        let text = Text::literal("(sensitive)\n");
+        let redacted = RedactedText(&text);
         assert!(redacted.redacted_versions(b"", b"(sensitive)\n").is_some());
         assert_eq!(redacted.redacted_versions(b"", b"other\n"), None);
     }

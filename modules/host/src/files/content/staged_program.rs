@@ -27,7 +27,6 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    #[doc(hidden)]
     pub fn stage_program(
         &mut self,
         destination: &Path,

@@ -6,9 +6,6 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-#[doc(hidden)]
-pub use crate::compat::files_content_stamp::*;
-
 /// The timestamp granularity in seconds. On some file systems, a file that changed this recently
 /// can change again without a new timestamp.
 pub(super) const TIMESTAMP_GRANULARITY_SECS: i64 = 2;

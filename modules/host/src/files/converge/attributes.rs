@@ -4,8 +4,7 @@
 use crate::files::attributes::path_info::format_mode;
 use crate::files::metadata::setgid::{SETGID, is_root_or_member};
 use crate::files::system::Attributes;
-use crate::files::{Content, Entry};
-use crate::files::{DesiredPath, FileKind, Files, Mode, Stat, system};
+use crate::files::{Content, DesiredPath, Entry, FileKind, Files, Mode, Stat, system};
 use protocol::arguments::FromValue;
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -35,7 +34,7 @@ impl Files<'_> {
         let id_or_fallback = |found: Result<u32, ModuleError>, fallback| match found {
             // In check mode, an earlier task that creates the account has not really run. A warning
             // was already issued.
-            Err(ModuleError::Failed(_)) if before.is_none() && self.host.task.is_check_only => {
+            Err(ModuleError::Failed(_)) if before.is_none() && self.host.run.is_check_only => {
                 Ok(fallback)
             }
             found => found,

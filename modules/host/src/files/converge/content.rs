@@ -13,6 +13,7 @@ use crate::files::{Content, DesiredPath, FileKind, Files, Stat};
 use crate::large_content::MAX_IN_MEMORY_BYTES;
 use formats::digest;
 use protocol::change::{Action, Change, PartialContent};
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
@@ -46,11 +47,12 @@ impl Files<'_> {
             }
         }
         let old = before.as_ref().filter(|stat| stat.kind == FileKind::File);
-        let secret =
-            desired.secret || self.host.secret || old.is_some() && self.host.holds_secret(path);
+        let secret = desired.secret
+            || self.host.writes_secret
+            || old.is_some() && self.host.holds_secret(path);
         let mut attributes = self.final_attributes(&resolved, desired, old, FileKind::File)?;
         let action = if before.is_some() { Action::Update } else { Action::Create };
-        let mut change = Change::new(action, "file", display_path(path));
+        let mut change = Change::new(action, Kind::File, display_path(path));
         if old.is_none() {
             change = change.field("state", state_name(before.as_ref()), "file");
         }
@@ -62,13 +64,13 @@ impl Files<'_> {
                 Content::Blob(hash)
                     if let Some(size) = desired
                         .brief
-                        .filter(|_| !self.host.live && !self.host.task.is_drift_check) =>
+                        .filter(|_| !self.host.live && !self.host.run.is_drift_check) =>
                 {
                     DesiredContent::Sent { hash: hash.clone(), size }
                 }
                 // The ledger stores only the hash, so the content can be compared but not
                 // displayed.
-                Content::Blob(_) if self.host.task.is_drift_check => {
+                Content::Blob(_) if self.host.run.is_drift_check => {
                     DesiredContent::Here(Vec::new().into())
                 }
                 Content::Blob(hash) => {
@@ -78,8 +80,7 @@ impl Files<'_> {
                     }
                 }
             };
-            let has_only_hash =
-                self.host.task.is_drift_check && matches!(content, Content::Blob(_));
+            let has_only_hash = self.host.run.is_drift_check && matches!(content, Content::Blob(_));
             let partial_diff = match (&new_content, old) {
                 _ if has_only_hash => None,
                 (DesiredContent::Here(bytes), Some(stat)) => {
@@ -153,7 +154,7 @@ impl Files<'_> {
         })
     }
 
-    /// Attaches the redacted texts from `set_redacted_content` to a secret file's before and after
+    /// Attaches the redacted texts of the request to a secret file's before and after
     /// values, if they match the content being written.
     fn with_redacted_texts(
         &mut self,
@@ -165,13 +166,13 @@ impl Files<'_> {
     ) -> Result<(Value, Value), ModuleError> {
         let DesiredContent::Here(bytes) = new_content else { return Ok((before, after)) };
         if !is_secret
-            || self.host.memory.module_run.get::<RedactedText>().is_none()
+            || self.host.run.redacted_text.is_none()
             || old.is_some_and(|stat| stat.size > MAX_DISPLAYED_BYTES)
         {
             return Ok((before, after));
         }
         let existing = if old.is_some() { self.read(resolved)? } else { None };
-        let redacted = self.host.memory.module_run.get::<RedactedText>();
+        let redacted = self.host.run.redacted_text.as_ref().map(RedactedText);
         Ok(
             match redacted.and_then(|redacted| {
                 redacted.redacted_versions(existing.as_deref().unwrap_or_default(), bytes)

@@ -6,6 +6,7 @@ use crate::files::perform::{FileStep, StepAction};
 use crate::files::system::Attributes;
 use crate::files::{DesiredPath, Entry, FileKind, Files, Stat};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::Path;
@@ -121,11 +122,8 @@ impl Files<'_> {
                 );
             }
             ancestor = Some(attributes);
-            let change = Change::new(Action::Create, "directory", display_path(&resolved)).field(
-                "state",
-                "absent",
-                "directory",
-            );
+            let change = Change::new(Action::Create, Kind::Directory, display_path(&resolved))
+                .field("state", "absent", "directory");
             let change = self.with_attribute_fields(
                 change,
                 &resolved,
@@ -172,7 +170,7 @@ impl Files<'_> {
                 FileKind::Link,
             )?;
             let action = if before.is_some() { Action::Update } else { Action::Create };
-            let mut change = Change::new(action, "link", display_path(path));
+            let mut change = Change::new(action, Kind::Link, display_path(path));
             if old.is_none() {
                 change = change.field("state", state_name(before.as_ref()), "link");
             }
@@ -232,7 +230,7 @@ impl Files<'_> {
         let attributes =
             self.final_attributes(&resolved_source, desired, Some(&source_stat), kind)?;
         let action = if before.is_some() { Action::Update } else { Action::Create };
-        let change = Change::new(action, "link", display_path(path))
+        let change = Change::new(action, Kind::Link, display_path(path))
             .field("state", state_name(before.as_ref()), "hard")
             .field("target", Value::Null, source.display().to_string());
         let change = if self.has_attributes(desired) {
@@ -293,7 +291,7 @@ impl Files<'_> {
                 directory.display(),
                 other.kind.as_str()
             ))),
-            None if self.host.task.is_check_only => Ok(()),
+            None if self.host.run.is_check_only => Ok(()),
             None => Err(Failure::new(format!(
                 "cannot write {}: the directory {} does not exist",
                 path.display(),

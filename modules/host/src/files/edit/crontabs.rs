@@ -1,17 +1,17 @@
 //! Reads and writes crontabs: users' crontabs through the `crontab` program, and the files in
 //! `/etc/cron.d`.
 
-use crate::files::encoding;
-use crate::files::{Content, DesiredPath, Entry, Mode};
+use crate::files::{Content, DesiredPath, Entry, Mode, encoding};
 use crate::overlay::creators::HostObject;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
+use protocol::name_service::{self, Key};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::unstable::name_service::{self, Key};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
 
-const KIND: &str = "crontab";
+const KIND: &str = Kind::Crontab.name();
 /// Where the implementations of cron keep the users' crontabs.
 const SPOOL_DIRECTORIES: [&str; 3] =
     ["/var/spool/cron/crontabs", "/var/spool/cron/tabs", "/var/spool/cron"];
@@ -138,7 +138,7 @@ impl Host {
         }
         let name = Crontab::resource_name(user);
         let action = if before.is_empty() { Action::Create } else { Action::Update };
-        let mut change = Change::new(action, KIND, &*name).field(
+        let mut change = Change::new(action, Kind::Crontab, &*name).field(
             "content",
             encoding::escape_for_display(before),
             encoding::escape_for_display(text),

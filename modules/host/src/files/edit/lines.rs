@@ -7,9 +7,6 @@ use protocol::outcome::{Failure, ModuleError, RejectedValue};
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-#[doc(hidden)]
-pub use crate::compat::files_edit_lines::*;
-
 /// A text split into lines. Untouched lines keep every byte, and new lines use the text's
 /// prevailing line ending.
 #[derive(Debug, Clone, PartialEq, Eq)]

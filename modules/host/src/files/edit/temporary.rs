@@ -9,9 +9,6 @@ use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::files_edit_temporary::*;
-
 /// The maximum number of random names to try.
 const MAX_NAME_ATTEMPTS: usize = 100;
 

@@ -10,9 +10,6 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::{Component, Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::files_edit_whole_file::*;
-
 const ATTRIBUTES_CHANGED_MESSAGE: &str = "ownership, perms or SE linux context changed";
 
 impl Host {

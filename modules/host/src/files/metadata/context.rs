@@ -5,7 +5,7 @@ use crate::files::perform::{FileStep, StepAction};
 use crate::files::{FileKind, Files, Stat, display_path, encoding};
 use crate::{Command, Host, selinux};
 use protocol::change::Change;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use std::io::ErrorKind;
@@ -87,7 +87,6 @@ struct WantedContext {
 
 impl Host {
     /// Returns true if SELinux is enabled, and the task declares a part of the context.
-    #[doc(hidden)]
     pub fn declares_context(&self) -> bool {
         self.metadata().context.parts().next().is_some()
     }

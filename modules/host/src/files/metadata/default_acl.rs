@@ -86,7 +86,7 @@ impl Files<'_> {
         if let Some(by) = self.pending_default_acl(resolved, kind, mode)
             && let Some(Some(node)) = self.host.overlay.nodes.get_mut(resolved)
         {
-            node.supposed.get_or_insert(AssumedAttributes { by, ..Default::default() }).mode = true;
+            node.assumed.get_or_insert(AssumedAttributes { by, ..Default::default() }).mode = true;
         }
     }
 
@@ -94,7 +94,6 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    #[doc(hidden)]
     pub fn plan_default_acl(&mut self, directory: &Path) -> Result<(), ModuleError> {
         let name = display_path(&self.resolve(directory, true)?);
         self.host.set_planned_state(PLANNED_DEFAULT_ACL, &name, Value::Bool(true));

@@ -86,7 +86,7 @@ impl Host {
                 gid,
                 times,
                 flags: None,
-                supposed: assumed,
+                assumed: assumed,
             },
         );
         if let Some(creator) = filled_by {
@@ -245,7 +245,6 @@ impl Host {
     }
 
     /// Runs `work` in a plan as if each earlier step with unlisted effects could create anything.
-    #[doc(hidden)]
     pub fn assuming_any_effects<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         self.overlay.assumes_any_effects = true;
         let result = work(self);

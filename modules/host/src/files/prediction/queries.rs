@@ -1,6 +1,5 @@
 //! Checks that the apply will find what a plan reads, for the results that later tasks rely on.
 
-use crate::Host;
 use crate::files::Files;
 use crate::overlay::creators::HostObject;
 use crate::overlay::footprint::Read;
@@ -16,18 +15,6 @@ const SYSTEM_IDENTITY: [&str; 6] = [
     "/proc/cpuinfo",
     "/usr/lib/os-release",
 ];
-
-/// Marks a module run before which the apply runs all planned programs.
-#[derive(Default)]
-struct FollowsPlannedPrograms;
-
-impl Host {
-    /// Declares that the planned programs really run before this task, unlike with `--target`.
-    #[doc(hidden)]
-    pub fn expect_planned_programs(&mut self) {
-        self.memory.module_run.get_or_default::<FollowsPlannedPrograms>();
-    }
-}
 
 impl Files<'_> {
     /// Records that a task sets a file's whole content, whatever earlier programs have written there.
@@ -46,9 +33,8 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Returns `ModuleError::Unknown` if an earlier step may rewrite the file.
-    #[doc(hidden)]
     pub fn require_lasting_content(&mut self, path: &Path) -> Result<(), ModuleError> {
-        if self.host.memory.module_run.get_mut::<FollowsPlannedPrograms>().is_none()
+        if !self.host.run.follows_planned_programs
             || SYSTEM_IDENTITY.iter().any(|known| path.starts_with(known))
         {
             return Ok(());
@@ -68,7 +54,6 @@ impl Files<'_> {
     ///
     /// # Errors
     /// Returns `ModuleError::Unknown` if an earlier step may create it.
-    #[doc(hidden)]
     pub fn require_certain_absence(&mut self, path: &Path) -> Result<(), ModuleError> {
         let resolved = self.resolve(path, false)?;
         self.require_unaffected(Read::Existence(HostObject::Path(&resolved)), || {

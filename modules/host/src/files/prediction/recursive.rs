@@ -4,7 +4,9 @@
 use crate::Host;
 use crate::files::display_path;
 use crate::overlay::footprint::Read;
-use protocol::change::{Action, Change, DIRECTORY_CONTENTS_FIELD};
+use protocol::change::{Action, Change};
+use protocol::kind::DIRECTORY_CONTENTS_FIELD;
+use protocol::kind::Kind;
 use protocol::model::permit::is_set_recursively;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -12,22 +14,11 @@ use std::path::Path;
 
 const MAX_EXAMPLES: usize = 3;
 
-/// Marks a module run that is planned for review. Drift checks and earlier releases list each path.
-#[derive(Default)]
-struct SummarisesTrees;
-
 impl Host {
-    /// Makes the current module run plan each recursive change as one change.
-    #[doc(hidden)]
-    pub fn summarise_trees(&mut self) {
-        self.memory.module_run.get_or_default::<SummarisesTrees>();
-    }
-
     /// Replaces the planned changes of permissions below a directory with one change, which has their
     /// number and examples. Returns false if there are none. `description` is their end state.
-    #[doc(hidden)]
     pub fn summarise_recursive_change(&mut self, directory: &Path, description: &str) -> bool {
-        if self.memory.module_run.get::<SummarisesTrees>().is_none() {
+        if !self.run.summarises_trees {
             return false;
         }
         let (mut count, mut examples) = (0, Vec::new());
@@ -81,6 +72,6 @@ impl Host {
 }
 
 fn contents_change(directory: &Path, before: Value, description: &str) -> Change {
-    let change = Change::new(Action::Update, "directory", display_path(directory));
+    let change = Change::new(Action::Update, Kind::Directory, display_path(directory));
     change.field(DIRECTORY_CONTENTS_FIELD, before, description)
 }

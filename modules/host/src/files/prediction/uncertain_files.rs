@@ -9,8 +9,8 @@ use crate::overlay::assumptions::{Assumption, AssumptionLog};
 use crate::overlay::footprint::Read;
 use crate::overlay::{AssumedAttributes, Node, NodeKind, OverlayEntry};
 use protocol::change::{Action, Change, PartialContent};
+use protocol::kind::Kind;
 use protocol::model::format1::has_unknown_part;
-use protocol::model::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::collections::HashMap;
@@ -211,7 +211,7 @@ impl Files<'_> {
             return None;
         }
         if let OverlayEntry::Present(node) = self.host.overlay.lookup(resolved) {
-            return node.supposed.clone();
+            return node.assumed.clone();
         }
         let assumptions = self.host.assumptions.as_ref()?;
         let creator = assumptions
@@ -291,7 +291,7 @@ impl Files<'_> {
                 node.kind = NodeKind::File(LargeContent::default());
             }
             if !is_partly_known {
-                node.supposed = Some(AssumedAttributes {
+                node.assumed = Some(AssumedAttributes {
                     by: creator.clone(),
                     mode: true,
                     owner: true,
@@ -314,13 +314,13 @@ impl Files<'_> {
         desired: &DesiredPath,
     ) {
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(resolved)
-            && let Some(assumed_attributes) = &mut node.supposed
+            && let Some(assumed_attributes) = &mut node.assumed
         {
             assumed_attributes.mode &= desired.mode.is_none();
             assumed_attributes.owner &= desired.owner.is_none();
             assumed_attributes.group &= desired.group.is_none();
             if !assumed_attributes.mode && !assumed_attributes.owner && !assumed_attributes.group {
-                node.supposed = None;
+                node.assumed = None;
             }
         }
     }
@@ -366,7 +366,7 @@ impl Files<'_> {
             None if has_planned_content => return Ok(None),
             None => unknown.clone(),
         };
-        let mut change = Change::new(Action::Update, "file", crate::files::display_path(path))
+        let mut change = Change::new(Action::Update, Kind::File, crate::files::display_path(path))
             .field("content", unknown, after);
         change.fields.iter_mut().for_each(|field| field.partial = Some(PartialContent::Lines));
         change.brought_by = Some(creator)
@@ -381,7 +381,7 @@ impl Host {
     /// source of the unknown values.
     pub fn mark_partial_fields(&mut self, changes: &mut [Change], cause: &str) {
         for change in changes {
-            let (kind, name) = (Kind::of(&change.kind), change.name.clone());
+            let (kind, name) = (change.kind.get(), change.name.clone());
             for field in &mut change.fields {
                 let resolved = self
                     .files()

@@ -126,7 +126,6 @@ fn key(is_permanent: bool) -> &'static str {
     if is_permanent { "firewalld permanent" } else { "firewalld runtime" }
 }
 
-#[doc(hidden)]
 impl Firewall<'_> {
     /// Makes an edit to the simulated zone. Does nothing in an apply.
     ///

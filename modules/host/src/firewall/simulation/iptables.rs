@@ -261,7 +261,6 @@ fn rule_line(chain: &str, rule: &Rule) -> String {
     format!("-A {chain} {}", rule.text()).trim_end().to_owned()
 }
 
-#[doc(hidden)]
 impl Firewall<'_> {
     /// Returns a table as this plan leaves it, or `None` if the host's present table applies.
     ///

@@ -10,7 +10,7 @@ pub(crate) mod ufw;
 use super::{Firewall, RULE_LOADING_UNITS};
 use crate::Command;
 use crate::services::systemd::Scope;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use serde::Serialize;
@@ -42,7 +42,6 @@ impl Firewall<'_> {
     ///
     /// # Errors
     /// Returns `ModuleError::Unknown` if it does.
-    #[doc(hidden)]
     pub fn require_no_stopped_service(&mut self) -> Result<(), ModuleError> {
         for (name, _) in RULE_LOADING_UNITS {
             let unit = format!("{name}.service");

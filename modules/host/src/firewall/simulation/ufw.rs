@@ -7,7 +7,7 @@ use crate::firewall::{Firewall, none_if_unknown};
 use crate::overlay::{Node, NodeKind};
 use crate::state_files::private_directory::PrivateDirectory;
 use crate::{Command, Output};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
@@ -48,7 +48,6 @@ pub enum UfwEdit<'a> {
     Reset,
 }
 
-#[doc(hidden)]
 impl Firewall<'_> {
     /// Runs `ufw --dry-run` on ufw's files, as this plan's earlier tasks leave them.
     ///
@@ -225,7 +224,7 @@ impl Firewall<'_> {
             gid: stat.gid,
             times: (stat.times.0, stat.times.1),
             flags: None,
-            supposed: None,
+            assumed: None,
         };
         let resolved = self.host.files().resolve_symlinks(Path::new(file))?;
         self.host.overlay().insert(resolved, node);

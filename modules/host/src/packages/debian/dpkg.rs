@@ -2,8 +2,7 @@
 
 use crate::packages::apt::DPKG_STATUS_FILE;
 use crate::packages::repair::{DPKG_JOURNAL_DIR, read_dpkg_journal};
-use crate::packages::{PackageStep, Packages, without_architecture};
-use protocol::messages::PackageFiles;
+use crate::packages::{PackageStep, Packages};
 use protocol::outcome::{Failure, ModuleError};
 use std::collections::{HashMap, HashSet};
 use std::os::unix::fs::MetadataExt;
@@ -287,42 +286,6 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<PackageStep> {
     steps
 }
 
-/// Returns the paths outside `/usr` of each named package that is installed.
-pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
-    let installed = DpkgDatabase::parse(&String::from_utf8_lossy(
-        &std::fs::read(DPKG_STATUS_FILE).unwrap_or_default(),
-    ));
-    // The list of a removed package contains only its remaining files.
-    let is_installed = |name: &&String| installed.versions.contains_key(*name);
-    let list = |name: &String| {
-        let qualified_name = || {
-            installed.versions.keys().find(|known| {
-                known.strip_prefix(name.as_str()).is_some_and(|rest| rest.starts_with(':'))
-            })
-        };
-        let read = |name: &str| std::fs::read(format!("{DPKG_INFO_DIR}/{name}.list")).ok();
-        // A list's file name includes the architecture only if the package can be installed for
-        // several architectures.
-        let listed = read(name)
-            .or_else(|| read(qualified_name()?))
-            .or_else(|| read(without_architecture(name)))?;
-        Some(PackageFiles {
-            name: name.clone(),
-            paths: parse_file_list(&String::from_utf8_lossy(&listed)),
-        })
-    };
-    names.iter().filter(is_installed).filter_map(list).collect()
-}
-
-/// The directory of dpkg's per-package file lists (deb-files, dpkg(1)).
-const DPKG_INFO_DIR: &str = "/var/lib/dpkg/info";
-
-/// Parses a file list: one path per line, with `/.` for the root.
-fn parse_file_list(text: &str) -> Vec<String> {
-    let paths = text.lines().filter(|path| path.starts_with('/') && !path.starts_with("/usr/"));
-    paths.map(|path| if path == "/." { "/" } else { path }.to_owned()).collect()
-}
-
 /// apt's cache of downloaded archives.
 pub(super) const APT_ARCHIVES_DIR: &str = "/var/cache/apt/archives";
 
@@ -426,26 +389,6 @@ mod tests {
                 ("curl", Some("7.88.1-10"), Some("7.88.1-11")),
                 ("vim", Some("2:9.0"), None)
             ]
-        );
-    }
-
-    #[test]
-    fn lists_of_installed_packages() {
-        assert_eq!(
-            parse_file_list("/.\n/etc\n/etc/my shop\n/usr\n/usr/bin\n/usr/bin/shop\n"),
-            ["/", "/etc", "/etc/my shop", "/usr"]
-        );
-    }
-
-    #[test]
-    #[ignore = "needs dpkg"]
-    fn files_of_an_installed_package() {
-        let found = installed_files(&["dpkg".into(), "no-such-package".into()]);
-        assert!(
-            found.len() == 1
-                && found[0].name == "dpkg"
-                && found[0].paths.iter().any(|path| path == "/etc/dpkg"),
-            "{found:?}"
         );
     }
 

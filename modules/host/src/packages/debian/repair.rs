@@ -6,6 +6,7 @@ use crate::calls::io_error_message;
 use crate::packages::apt::{DPKG_STATUS_FILE, untranslated_locale};
 use crate::packages::{PACKAGE_KIND, PackageManager, Packages};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use rustix::process::{Flock, FlockType, fcntl_getlk};
@@ -88,7 +89,7 @@ impl Packages<'_> {
         self.host.warn(format!(
             "an installation was interrupted on this host{package_list}; `{REPAIR_COMMAND}` completes it first"
         ));
-        self.host.record_change(Change::new(Action::Run, "command", REPAIR_COMMAND));
+        self.host.record_change(Change::new(Action::Run, Kind::Command, REPAIR_COMMAND));
         if !self.host.is_live() {
             let overlay = self.host.overlay();
             overlay.set_state("command", REPAIR_COMMAND, Value::Bool(true));
@@ -154,7 +155,11 @@ impl Packages<'_> {
         self.host.warn(format!(
             "pacman was interrupted on this host: its lock {PACMAN_LOCK} is stale and is removed first"
         ));
-        self.host.record_change(Change::new(Action::Run, "command", format!("rm {PACMAN_LOCK}")));
+        self.host.record_change(Change::new(
+            Action::Run,
+            Kind::Command,
+            format!("rm {PACMAN_LOCK}"),
+        ));
         if !self.host.is_live() {
             self.host.overlay().set_state("file", PACMAN_LOCK, Value::Null);
             return Ok(());

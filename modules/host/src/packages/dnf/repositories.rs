@@ -24,7 +24,6 @@ fn configured_repositories() -> Vec<String> {
     texts.iter().flat_map(|text| text.lines()).filter_map(section).collect()
 }
 
-#[doc(hidden)]
 impl Packages<'_> {
     /// Drops the flags for repositories that the host lacks. Ansible ignores them, so playbooks
     /// list the names of several releases, such as `powertools,crb`.

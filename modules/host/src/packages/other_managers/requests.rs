@@ -201,7 +201,6 @@ impl Packages<'_> {
 
     /// Adds the constraints of installed packages to apk's world file, where they also bind later
     /// upgrades. `world` returns the entries of that file. A plain name keeps any constraint.
-    #[doc(hidden)]
     pub fn converge_apk_constraints(
         &mut self,
         program: &PackageManagerCli,

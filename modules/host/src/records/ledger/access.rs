@@ -3,7 +3,7 @@
 
 use super::model::{Deployment, MEMBERSHIP_KIND, RemovalPolicy, ResourceRecord, TaskStatus};
 use indexmap::IndexSet;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::{FilePartKind, ResourceId};
 use std::collections::HashSet;
 use std::path::Path;

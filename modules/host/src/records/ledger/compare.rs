@@ -1,9 +1,7 @@
 //! Compares paths, and managed parts of files such as lines and blocks, with their recorded state.
 //! In a plan, the planned changes count as made.
 
-use super::encoding::MASK;
-use super::encoding::digest;
-use super::encoding::size_and_mtime;
+use super::encoding::{MASK, digest, size_and_mtime};
 use super::ids::locate_part;
 use super::membership;
 use super::model::{
@@ -22,7 +20,7 @@ use crate::files::{FileKind, Stat, encoding};
 use crate::overlay::OverlayEntry;
 use formats::digest as file_digest;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
@@ -232,17 +230,19 @@ impl PartIndexCache {
             || container.secret
             || container_id.path().is_some_and(|path| host.holds_secret(&path));
         let Some(found) = self.find(host, deployment, id)? else {
-            return Ok(Some(Change::new(Action::Create, &container.kind, &*container.name).field(
-                "state",
-                "absent",
-                &*container.kind,
-            )));
+            return Ok(Some(
+                Change::new(Action::Create, &*container.kind, &*container.name).field(
+                    "state",
+                    "absent",
+                    &*container.kind,
+                ),
+            ));
         };
         let text = found.text();
         if text.as_ref().is_some_and(|text| recorded.matches_text(text)) {
             return Ok(None);
         }
-        let change = Change::new(Action::Update, &container.kind, &*container.name);
+        let change = Change::new(Action::Update, &*container.kind, &*container.name);
         Ok(Some(match recorded.text.as_ref().filter(|_| !is_secret) {
             Some(text) => {
                 let display = |text: String| display_content(&encoding::to_raw_bytes(&text), false);

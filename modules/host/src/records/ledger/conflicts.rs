@@ -6,7 +6,7 @@ use super::replay::ModuleRegistry;
 use crate::Host;
 use indexmap::IndexSet;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
 

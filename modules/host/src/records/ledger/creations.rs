@@ -10,8 +10,8 @@ use super::model::{
 use super::report::RunReport;
 use super::tracker::Declaration;
 use super::undo::{self, Creation};
+use protocol::kind::Kind;
 use protocol::ledger::TaskOwner;
-use protocol::model::kind::Kind;
 use std::borrow::Cow;
 
 /// What the unfinished applies since the last whole success have created.

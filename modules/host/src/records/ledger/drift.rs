@@ -12,9 +12,9 @@ use super::source::{InventoryId, may_be_same_inventory};
 use crate::Host;
 use indexmap::IndexSet;
 use protocol::change::Change;
-use protocol::messages::PendingHandler;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::Failure;
+use protocol::wire::PendingHandler;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};
 
@@ -33,7 +33,6 @@ pub struct DriftScope {
 
 /// The drift that one ledger shows for a host.
 #[derive(Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct DriftReport {
     /// False if the ledger has nothing for the host and project.
     pub has_records: bool,
@@ -48,27 +47,21 @@ pub struct DriftReport {
     /// Secrets that may appear in names.
     pub secrets: Vec<String>,
     /// The resources that a prune was to remove, and that still exist.
-    #[doc(hidden)]
     #[serde(default)]
     pub due_removals: Vec<Leftover>,
     /// The resources for which a prune could not tell whether they are declared.
-    #[doc(hidden)]
     #[serde(default)]
     pub undecided: Vec<Leftover>,
     /// The access that no task in this ledger declares any more.
-    #[doc(hidden)]
     #[serde(default)]
     pub undeclared_access: Vec<Leftover>,
     /// The access that tasks in this ledger declare.
-    #[doc(hidden)]
     #[serde(default, with = "super::ids")]
     pub declared_access: IndexSet<ResourceId>,
     /// The access that has been revoked, each with its project.
-    #[doc(hidden)]
     #[serde(default)]
     pub revoked_access: Vec<(String, RevokedAccess)>,
     /// The names of delegated tasks, and the machines that have their records.
-    #[doc(hidden)]
     #[serde(default)]
     pub delegated: Vec<(BTreeSet<String>, BTreeSet<String>)>,
 }
@@ -91,7 +84,6 @@ pub struct Leftover {
 
 /// The differences in the resources of one task.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TaskDrift {
     /// The task.
     pub task: TaskSummary,
@@ -107,7 +99,6 @@ pub struct TaskDrift {
 
 /// A task whose resources were not compared.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct UncheckedTask {
     /// The task's name.
     pub name: String,

@@ -10,7 +10,7 @@ use crate::overlay::OverlayEntry;
 use protocol::change::{Action, Change};
 use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError};
-use protocol::unstable::withheld::withhold_content;
+use protocol::withheld::withhold_content;
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
 

@@ -36,7 +36,7 @@ pub fn is_credential_variable(name: &str) -> bool {
 
 fn contains(value: &Value, text: &str) -> bool {
     match value {
-        Value::Str(own) => own.contains(text),
+        _ if let Some(own) = value.scalar_text() => own.contains(text),
         Value::List(items) => items.iter().any(|item| contains(item, text)),
         Value::Map(fields) => {
             fields.iter().any(|(name, field)| contains(name, text) || contains(field, text))

@@ -15,8 +15,8 @@ use super::model::{
     RecordedContent, RecordedFile, RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus,
 };
 use super::tracker::{Declaration, Finding};
+use protocol::kind::Kind;
 use protocol::ledger::TaskOwner;
-use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};

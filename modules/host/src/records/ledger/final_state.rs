@@ -14,7 +14,7 @@ use crate::Host;
 use crate::files::FileKind;
 use crate::files::metadata::context::SecurityContext;
 use indexmap::IndexMap;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use std::collections::{HashMap, HashSet};

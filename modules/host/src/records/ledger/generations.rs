@@ -3,9 +3,9 @@
 
 use super::creations::Creations;
 use super::final_state::{RunActivity, positions_by_task};
-use super::model::RunChanges;
-use super::model::RunOutcome;
-use super::model::{Commit, Deployment, FileGroup, Ledger, RecordedRun, TaskStatus};
+use super::model::{
+    Commit, Deployment, FileGroup, Ledger, RecordedRun, RunChanges, RunOutcome, TaskStatus,
+};
 use super::replay::ModuleRegistry;
 use super::report::RunReport;
 use super::scope::RunScope;
@@ -15,7 +15,7 @@ use super::undo::UndoRecording;
 use super::{ownership, run_numbers, undo};
 use crate::Host;
 use crate::state_files::store;
-use protocol::ledger::{HostRun, TaskOwner};
+use protocol::ledger::{HostRun, Run, TaskOwner};
 use protocol::model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -209,6 +209,28 @@ impl Ledger {
         self.remove_unused_deployments();
         let has_other_tasks = declared_before != self.declared_digests(&report.run.project);
         self.add_generation(ended, changes, has_other_tasks);
+    }
+
+    /// Records a task that ended after its run, without a new generation.
+    pub(super) fn record_late_task(
+        &mut self,
+        host: &mut Host,
+        run: Run,
+        declaration: &Declaration,
+    ) {
+        let mut report = RunReport::of(run);
+        report.scope.inventory.clone_from(&declaration.task.source.inventory);
+        let mut declarations = Cow::Borrowed(std::slice::from_ref(declaration));
+        self.unfold_differences(&mut declarations, FileGroup::is_current);
+        let ended = EndedRun {
+            report: &report,
+            declarations: &declarations,
+            handled_orphans: &[],
+            reverted: &[],
+            outcome: RunOutcome::Interrupted,
+            modules: None,
+        };
+        self.record_tasks(host, &ended);
     }
 
     /// Returns the host name and the digest of each task that has resources.

@@ -6,7 +6,7 @@
 
 use super::encoding::digest;
 use indexmap::{IndexMap, IndexSet};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::{FilePartKind, Part, ResourceId};
 use serde::de::{DeserializeOwned, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn a_released_ledger_is_written_back_unchanged() {
-        for release in ["9a7c455f", "907c5814"] {
+        for release in ["0.1.0", "0.2.0", "0.3.0", "0.4.0"] {
             let fixture =
                 format!("../../engine/tests/released/{release}/records/state/ledger.json");
             let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(fixture);

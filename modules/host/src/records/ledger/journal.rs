@@ -12,18 +12,18 @@ mod file;
 mod secret_results;
 
 use crate::calls::io_error_message;
-use crate::records::ledger::{Declaration, version1};
+use crate::records::ledger::Declaration;
 use crate::state_files::journal_files::DONE_SUFFIX;
 pub use crate::state_files::journal_files::PendingJournalEntry;
 use crate::state_files::store;
 use data_encoding::HEXLOWER;
-pub use encryption::load_or_create_key;
+pub use encryption::{RecordKeys, load_or_create_key};
 use entries::{FinishedStep, JournalEntry};
 pub use file::JournalledResult;
 use file::{Journal, done_path};
-use protocol::ledger::{ExecutedTask, Resource, Run};
-use protocol::messages;
-use protocol::messages::{JournalStep, Response, RunIdentity};
+use protocol::ledger::{Resource, Run};
+use protocol::wire;
+use protocol::wire::{JournalStep, Response, RunIdentity};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeSet, HashMap};
@@ -31,14 +31,8 @@ use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use crate::compat::ledger_journal::*;
-
 /// Root's journal directory. Other users can list it, but cannot read the files.
 const ROOT_JOURNAL_DIR: &str = "/var/lib/engine/runs";
-
-/// The resources that a step affected, and its ledger record.
-pub type StepEffects = (Vec<Resource>, Option<ExecutedTask>);
 
 /// The journals of the run that this process serves.
 #[derive(Default, Serialize, Deserialize)]
@@ -107,7 +101,6 @@ impl RunJournals {
     }
 
     /// Returns the names of the files that this agent and its predecessors have written to.
-    #[doc(hidden)]
     pub fn written_files(&self) -> Vec<PathBuf> {
         let written = self.journals.iter().filter(|(_, log)| log.is_opened);
         let names = written.filter_map(|(file, _)| file.file_name().map(PathBuf::from));
@@ -115,13 +108,11 @@ impl RunJournals {
     }
 
     /// Takes over the `written_files` of a suspended agent.
-    #[doc(hidden)]
     pub fn expect_files(&mut self, names: Vec<PathBuf>) {
         self.expected_files.extend(names);
     }
 
     /// Warns if those files are gone, for example because the home was unmounted.
-    #[doc(hidden)]
     pub fn warn_about_missing_files(&self, user: &str) {
         let exists = |name: &PathBuf| {
             let file = store::state_file_path("runs").map(|runs| runs.join(name));
@@ -150,14 +141,6 @@ impl RunJournals {
             }
         }
         Ok(())
-    }
-
-    /// Returns the ledger entries that other agent processes of this same run wrote to the journal.
-    pub fn records_from_other_agents(&mut self, run: &Run) -> Vec<ExecutedTask> {
-        self.shared_declarations(run, false)
-            .iter()
-            .filter_map(version1::declaration_to_version1)
-            .collect()
     }
 
     /// Returns the run's declarations from the journals that other agents of this user have written
@@ -196,11 +179,13 @@ impl RunJournals {
             let log = Journal::read(&file).continue_if_written_by(Some(&run.id));
             if log.is_continued {
                 declarations
-                    .extend(log.finished_steps.iter().filter_map(FinishedStep::declaration));
+                    .extend(log.finished_steps.iter().filter_map(|done| done.declaration.clone()));
             } else if log.has_earlier_agent {
                 let replayed = log.finished_steps.iter().filter(|done| done.is_reached);
                 declarations.extend(
-                    replayed.filter_map(FinishedStep::declaration).map(Declaration::into_unchanged),
+                    replayed
+                        .filter_map(|done| done.declaration.clone())
+                        .map(Declaration::into_unchanged),
                 );
             } else {
                 continue;
@@ -224,7 +209,6 @@ impl RunJournals {
     }
 
     /// Returns true if secrets were removed from a step's journalled result.
-    #[doc(hidden)]
     pub fn is_redacted(&mut self, step: &JournalStep) -> bool {
         self.journal_for(step).is_some_and(|(_, log)| {
             log.finished_steps.iter().any(|done| done.is_redacted && done.id == step.id)
@@ -241,7 +225,6 @@ impl RunJournals {
     ///
     /// # Errors
     /// Returns a message if the journal cannot be written.
-    #[doc(hidden)]
     pub fn record_reached(&mut self, step: &JournalStep) -> Result<(), String> {
         let Some(run) = self.claim.as_ref().map(|claim| claim.run.clone()) else { return Ok(()) };
         let Some((file, log)) = self.journal_for(step) else { return Ok(()) };
@@ -255,7 +238,8 @@ impl RunJournals {
             .finished_steps
             .iter()
             .find(|done| done.id == step.id)?
-            .declaration()
+            .declaration
+            .clone()
     }
 
     /// Sets the declaration that the next call of `write` stores with its step.
@@ -289,7 +273,7 @@ impl RunJournals {
         let (file, log) = self.journal_for(step)?;
         // Write errors are reported when the step ends.
         log.open(&file, run_identity).ok()?;
-        let line = messages::encode(&JournalEntry::StepStarted(step.id.clone())).ok()?;
+        let line = wire::frames::encode(&JournalEntry::StepStarted(step.id.clone())).ok()?;
         Some(PendingJournalEntry { file: log.writer.as_ref()?.try_clone().ok()?, line })
     }
 
@@ -303,13 +287,13 @@ impl RunJournals {
         &mut self,
         step: &JournalStep,
         response: &Response,
-        effects: StepEffects,
+        resources: Vec<Resource>,
         changed: bool,
         diverges: bool,
     ) -> Result<(), String> {
         let declaration = self.next_declaration.take();
         let Some(run_identity) = self.claim.clone() else { return Ok(()) };
-        let Some(mut done) = FinishedStep::of(step, response, effects) else { return Ok(()) };
+        let Some(mut done) = FinishedStep::of(step, response, resources) else { return Ok(()) };
         done.changed |= changed;
         done.declaration = declaration;
         done.is_unconfirmed = self.is_next_probe;

@@ -5,13 +5,11 @@ use super::skipped::SkipCounts;
 use super::source::{InventoryId, TaskSource};
 use crate::files::metadata::context::PART_NAMES;
 use indexmap::{IndexMap, IndexSet};
-use protocol::ledger as version1;
-use protocol::ledger::TaskOwner;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
+use protocol::ledger::{Resource, Run, TaskOwner};
 use protocol::model::resource::ResourceId;
 pub(super) use protocol::protection::is_path_kind;
-use protocol::unstable::private_keys;
-use protocol::value::Map;
+use protocol::value::{Map, private_keys};
 use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -44,7 +42,7 @@ pub(crate) struct Ledger {
     pub(super) deployments: Vec<Deployment>,
     /// The content of a format 1 file, until it is migrated.
     #[serde(default, rename = "tasks", skip_serializing_if = "Vec::is_empty")]
-    pub(super) version1_tasks: Vec<version1::Task>,
+    pub(super) version1_tasks: Vec<super::version1::task::Task>,
     /// The names whose undo data is to be moved, or deleted, when the ledger is written.
     #[serde(skip)]
     pub(super) moved_owners: Vec<(TaskOwner, Option<TaskOwner>)>,
@@ -53,7 +51,7 @@ pub(crate) struct Ledger {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct RecordedRun {
     #[serde(flatten)]
-    pub(super) run: version1::Run,
+    pub(super) run: Run,
     /// See `run_numbers`. `None` for a killed run, and for the runs of earlier releases.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) number: Option<u64>,
@@ -83,14 +81,12 @@ pub(super) struct RecordedRun {
 
 /// The git commit that a run was started from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Commit {
     /// The full object name.
     pub id: String,
     /// Whether the work tree had uncommitted changes. `None` if git could not be run.
     pub dirty: Option<bool>,
     /// What identifies its changes after it was rewritten.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub content: Option<Box<CommitContent>>,
 }
@@ -407,7 +403,7 @@ pub(super) struct TaskRecord {
     pub(super) claims: Vec<Claim>,
     /// What a format 1 ledger listed for the task, until the task runs again.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) version1_resources: Option<Vec<version1::Resource>>,
+    pub(super) version1_resources: Option<Vec<Resource>>,
 }
 
 /// Whether the project still declares a task. The strings are the ID of the first run that did not.
@@ -469,7 +465,6 @@ pub(super) struct ManagedProperties {
 
 /// Identifies a recorded task in reports.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct TaskSummary {
     /// The task's name.
     pub name: String,
@@ -510,7 +505,7 @@ impl Ledger {
             })
     }
 
-    pub(super) fn find_run(&self, id: &str) -> Option<&version1::Run> {
+    pub(super) fn find_run(&self, id: &str) -> Option<&Run> {
         self.runs.iter().map(|recorded| &recorded.run).find(|run| run.id == id)
     }
 }

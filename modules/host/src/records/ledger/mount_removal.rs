@@ -5,7 +5,7 @@ use super::orphan::CHANGED_REASON;
 use super::orphan::{Orphan, Retention};
 use crate::Host;
 use crate::system::mounts::{FstabEntry, KIND, MEMORY_FS_TYPES};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::{Path, PathBuf};

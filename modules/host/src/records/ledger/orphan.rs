@@ -3,14 +3,13 @@
 use super::model::{RemovalPolicy, ResourceRecord, TaskRecord, TaskSummary};
 use super::source::Stage;
 use crate::Host;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
 /// A resource that the run did not declare.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Orphan {
     /// The task that declared it last.
     pub task: TaskSummary,
@@ -39,17 +38,14 @@ pub struct Orphan {
     /// True for the file of a systemd unit that a task still declares.
     pub(super) is_unit_declared: bool,
     /// True if a task may still declare it, so that it waits for `engine project settle`.
-    #[doc(hidden)]
     #[serde(default)]
     pub is_undecided: bool,
     /// The tree that it has left, if any.
-    #[doc(hidden)]
     #[serde(default)]
     pub tree: Option<Tree>,
 }
 
 /// The tree that an orphan has left.
-#[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Tree {
     /// The name of its task.
@@ -64,14 +60,12 @@ pub struct Tree {
 
 /// Why an orphan is kept.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Retention {
     /// The reason, for messages; empty if the orphan is not worth mentioning.
     pub reason: String,
     /// True if no later prune can remove it either.
     pub is_permanent: bool,
     /// True if a skipped task or another owner may still declare it, so it is no leftover.
-    #[doc(hidden)]
     #[serde(default)]
     pub is_claimed: bool,
 }
@@ -112,14 +106,12 @@ impl Orphan {
     }
 
     /// Returns true if removing it revokes access.
-    #[doc(hidden)]
     pub fn is_access(&self) -> bool {
         super::access::is_access(&self.id, &self.entry)
     }
 
     /// Returns true if it is work left for as long as it is kept for this reason. A by-product is not,
     /// nor is a directory, which stays for other people's files.
-    #[doc(hidden)]
     pub fn is_work_left(&self, reason: &str) -> bool {
         !reason.is_empty()
             && !self.is_incidental
@@ -128,38 +120,32 @@ impl Orphan {
     }
 
     /// Returns true if prune keeps it only because the project did not create it.
-    #[doc(hidden)]
     pub fn is_adoptable(&self) -> bool {
         super::model::is_adoptable(&self.id, &self.entry)
     }
 
     /// Returns true for a directory that an earlier prune has kept.
-    #[doc(hidden)]
     pub fn is_kept_directory(&self) -> bool {
         self.entry.kind() == Kind::Directory && self.entry.is_removal_due
     }
 
     /// Returns its identity.
-    #[doc(hidden)]
     pub fn id(&self) -> &ResourceId {
         &self.id
     }
 
     /// Returns the position that its task had in the run.
-    #[doc(hidden)]
     pub fn stage(&self) -> Option<&Stage> {
         self.record.source.stage.as_ref()
     }
 
     /// Returns true if it is a systemd unit, or the file of one.
-    #[doc(hidden)]
     pub fn is_unit(&self) -> bool {
         self.entry.kind() == Kind::Unit
             || self.id.path().is_some_and(|path| unit_name(&path).is_some())
     }
 
     /// Returns true for the file of a unit that a task may still declare.
-    #[doc(hidden)]
     pub fn is_unit_declared(&self) -> bool {
         self.is_unit_declared
     }

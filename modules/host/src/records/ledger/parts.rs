@@ -108,8 +108,6 @@ fn part_keys<'t>(
             }
             FilePartKind::Password => line.split_once(':').map(|(user, _)| user.to_owned()),
             FilePartKind::Section => section_name(line).map(str::to_owned),
-            // The released enum is not exhaustive outside its crate.
-            _ => None,
         }
     })
 }

@@ -8,7 +8,7 @@ use super::tracker::{Declaration, TrackedTask};
 use crate::firewall::{Claimant, OpenPorts, PortClaim};
 use crate::state_files::store::{LAST_ROLLBACK_FILE, state_file_path};
 use crate::{CivilTime, Host};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use std::time::UNIX_EPOCH;
 

@@ -4,10 +4,9 @@ use super::replay::ModuleRegistry;
 use super::revoked::RevokedAccess;
 use super::secret_names::TaskSecrets;
 use super::tracker::tracked_task;
-use crate::Host;
-use protocol::messages::Status;
+use crate::{Host, ModuleRun};
 use protocol::outcome::{Failure, ModuleError};
-use protocol::wire::Request;
+use protocol::wire::{Request, Status};
 use serde::{Deserialize, Serialize};
 
 /// What must hold for a request to run.
@@ -31,7 +30,7 @@ impl Precondition {
             Err(why) => return Some(Status::Failed(Failure::new(why))),
         };
         let overlay = if request.is_live() { host.suspend_plan() } else { host.overlay.clone() };
-        host.begin_module_run(false, request.process.environment.clone());
+        host.begin_module_run(ModuleRun::new(false, request.process.environment.clone()));
         let planned = Request { mode: request.mode.simulated(), ..request.clone() };
         let traits = (modules.traits)(&request.module);
         if let Some(task) = tracked_task(&planned, traits, TaskSecrets::default()) {

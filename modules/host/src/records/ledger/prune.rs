@@ -16,11 +16,11 @@ use super::replay::{self, ModuleRegistry};
 use super::report::RunReport;
 use super::required_resources::RequiredResources;
 use super::tracker::Declaration;
-use crate::Host;
 use crate::files::display_path;
+use crate::{Host, ModuleRun};
 use indexmap::IndexMap;
+use protocol::kind::{Kind, Mechanism};
 use protocol::ledger::Run;
-use protocol::model::kind::{Kind, Mechanism};
 use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
 
@@ -403,7 +403,7 @@ impl OrphanSearch<'_> {
         let restores = |declaration: &&Declaration| {
             let Some(args) = declaration.task.arguments() else { return id == file };
             let overlay = host.overlay.clone();
-            host.begin_module_run(false, Vec::new());
+            host.begin_module_run(ModuleRun::default());
             let is_restored = super::removal::delete(host, id, &path, "").is_ok()
                 && replay::plan(host, modules, &declaration.task, &declaration.task.module, &args)
                     .is_ok()

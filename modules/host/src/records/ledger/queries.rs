@@ -15,13 +15,13 @@ use std::collections::BTreeSet;
 
 /// A query or update of one user's ledger.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Query {
-    /// Returns the [`Summary`](super::Summary) for an inventory host.
-    Summary(String),
-    /// Returns the [`DriftReport`](super::DriftReport) for an inventory host, and optionally only
-    /// one project.
-    Drift(String, Option<String>),
+    /// Returns the [`PartSummary`](super::PartSummary).
+    Summary,
+    /// Returns a [`PastRun`](super::PastRun) for each run on a host with one of these names.
+    History(Vec<String>),
+    /// Returns a [`DeclaredTask`](super::DeclaredTask) for each task of a project on a host.
+    DeclaredTasks(TaskOwner),
     /// Returns the [`Inspection`] of the ledger as it would be if the run ended now.
     Inspect(RunReport),
     /// Returns the indexes of those orphans from another user's ledger that this run or this ledger
@@ -44,20 +44,16 @@ pub enum Query {
     UndoHistory(TaskOwner),
     /// Plans or performs a step of an undo, and returns its [`StepAnswer`](super::undo::StepAnswer).
     Undo(StepRequest),
-    /// Like `Drift`, for one inventory.
-    #[doc(hidden)]
-    DriftIn(DriftScope),
+    /// Returns the [`DriftReport`](super::DriftReport).
+    Drift(DriftScope),
     /// Lists or adopts existing resources.
-    #[doc(hidden)]
     Adopt(Box<Adoption>),
     /// Returns the access that the project has revoked.
-    #[doc(hidden)]
     Revoked(RunReport),
 }
 
 /// A ledger's view of the current run.
 #[derive(Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Inspection {
     /// The user whose ledger it is.
     pub user: String,
@@ -85,26 +81,21 @@ pub struct Inspection {
     #[serde(default)]
     pub roles: BTreeSet<String>,
     /// The inventories that tasks were applied with.
-    #[doc(hidden)]
     #[serde(default)]
     pub inventories: Vec<(TaskOwner, InventoryId)>,
     /// The playbooks whose resources are left to another project, each with that project.
-    #[doc(hidden)]
     #[serde(default)]
     pub handed_over: Vec<(String, String)>,
     /// True if the project still declares any access.
-    #[doc(hidden)]
     #[serde(default)]
     pub declares_access: bool,
     /// The revoked access that the run grants again.
-    #[doc(hidden)]
     #[serde(default)]
     pub granted_again: Vec<RevokedAccess>,
 }
 
 /// An orphan that was not removed.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct KeptResource {
     /// Its index in the query.
     pub index: usize,
@@ -125,7 +116,7 @@ impl DeclaredAccounts {
 
 impl Query {
     pub(crate) fn may_run_modules(&self) -> bool {
-        matches!(self, Query::Drift(..) | Query::DriftIn(_) | Query::Remove { .. } | Query::Undo(_))
+        matches!(self, Query::Drift(_) | Query::Remove { .. } | Query::Undo(_))
     }
 }
 

@@ -8,8 +8,8 @@ use super::orphan::{Orphan, Retention};
 use super::scope::RunScope;
 use crate::Host;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
+use protocol::kind::Kind;
 use protocol::listing::{ListingBuilder, ListingEntry, ListingEntryKind};
-use protocol::model::kind::Kind;
 use std::path::{Path, PathBuf};
 
 /// A larger file is not a configuration file.

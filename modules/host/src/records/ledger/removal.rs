@@ -1,13 +1,10 @@
 //! Removes orphans, unless they have changed since the project recorded them.
 
 use super::ids::locate_part;
-use super::membership;
-use super::model::MEMBERSHIP_KIND;
-use super::model::{RecordedContent, RemovalPolicy};
-use super::orphan::{CHANGED_REASON, unit_name};
-use super::orphan::{Orphan, Retention, resolves_to};
+use super::model::{MEMBERSHIP_KIND, RecordedContent, RemovalPolicy};
+use super::orphan::{CHANGED_REASON, Orphan, Retention, resolves_to, unit_name};
 use super::replay::{self, ModuleRegistry};
-use super::{compare, mount_removal, parts, policy, removal_check};
+use super::{compare, membership, mount_removal, parts, policy, removal_check};
 use crate::Host;
 use crate::accounts::{GroupEntry, PasswdEntry};
 use crate::files::edit::crontabs::Crontab;
@@ -15,10 +12,10 @@ use crate::files::{Content, DesiredPath, Entry, FileKind, encoding};
 use crate::firewall::{Backend, Edit, OpenPorts};
 use crate::services::systemd::Scope;
 use protocol::change::{Action, Change};
-use protocol::model::kind::{Kind, Mechanism};
+use protocol::kind::{Kind, Mechanism};
 use protocol::model::resource::{FilePartKind, ResourceId};
+use protocol::name_service::Key;
 use protocol::outcome::ModuleError;
-use protocol::unstable::name_service::Key;
 use protocol::value::{Map, Value};
 use std::path::Path;
 

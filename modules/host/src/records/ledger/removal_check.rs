@@ -13,7 +13,7 @@ use super::policy::bool_argument;
 use crate::Host;
 use crate::command::quoted;
 use formats::digest::CONTENT_ALGORITHM;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use std::path::Path;
 

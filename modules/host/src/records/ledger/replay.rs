@@ -2,8 +2,8 @@
 
 use super::encoding::digest;
 use super::model::TaskRecord;
-use crate::Host;
 use crate::traits::ModuleTraits;
+use crate::{Host, ModuleRun};
 use protocol::change::{Change, Field};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Map;
@@ -34,12 +34,16 @@ pub(super) fn plan(
     module: &str,
     args: &Map,
 ) -> Result<Vec<Change>, ModuleError> {
-    host.begin_module_run(false, task.environment.clone());
-    host.mark_as_drift_check();
-    host.set_timeout(TIMEOUT);
-    // A replay needs neither resource tracking (`is_uncounted`) nor return values (`unseen`).
-    (host.task.is_check_only, host.is_uncounted, host.unseen) = (true, true, true);
-    host.declarer.clone_from(&task.task_id);
+    host.begin_module_run(ModuleRun {
+        is_drift_check: true,
+        is_check_only: true,
+        skips_resource_tracking: true,
+        is_result_unused: true,
+        task_id: task.task_id.clone(),
+        environment: task.environment.clone(),
+        timeout: Some(TIMEOUT),
+        ..ModuleRun::default()
+    });
     let previous_directory = task.directory.as_ref().and_then(|directory| {
         std::env::current_dir().ok().filter(|_| std::env::set_current_dir(directory).is_ok())
     });
@@ -49,7 +53,7 @@ pub(super) fn plan(
         let _ = std::env::set_current_dir(previous);
     }
     let mut changes = host.finish_module_run();
-    host.begin_module_run(false, Vec::new());
+    host.begin_module_run(ModuleRun::default());
     changes.retain(Change::is_persistent);
     result.map(|_| changes)
 }

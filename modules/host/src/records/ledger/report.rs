@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 
 /// The details of a run on one host that only the controller has.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct RunReport {
     /// The run, with only this host.
     pub run: Run,
@@ -43,7 +42,6 @@ pub struct RunReport {
     #[serde(default)]
     pub unreported: Vec<String>,
     /// What the run is responsible for.
-    #[doc(hidden)]
     #[serde(default)]
     pub scope: Box<RunScope>,
 }

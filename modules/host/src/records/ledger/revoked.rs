@@ -10,7 +10,7 @@ use super::report::RunReport;
 use super::tracker::Declaration;
 use crate::Host;
 use indexmap::IndexMap;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;

@@ -7,9 +7,9 @@ use super::drift::{DriftReport, DriftScope};
 use super::encoding::digest;
 use super::file_groups::unfold_declarations;
 use super::generations::EndedRun;
+use super::job_records::CollectedJobs;
 use super::journal::RunJournals;
-use super::model::RunOutcome;
-use super::model::{Claim, Deployment, EntryCursor, Ledger, RecordedRun};
+use super::model::{Claim, Deployment, EntryCursor, Ledger, RecordedRun, RunOutcome};
 use super::orphan::Orphan;
 use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query};
 use super::replay::ModuleRegistry;
@@ -19,15 +19,17 @@ use super::scope::RunScope;
 use super::secret_names::TaskSecrets;
 use super::tracker::{Declaration, TrackedTask, tracked_task};
 use super::undo::{LedgerRun, PreparedUndoStep, StepAnswer, StepRequest, UndoHistory};
-use super::{conflicts, gaps, removal, run_numbers, storage, undo, version1};
-use crate::Host;
+use super::{conflicts, gaps, removal, run_numbers, storage, undo};
 use crate::state_files::{pending_handlers, store};
+use crate::{Host, ModuleRun};
+use protocol::kind::Kind;
 use protocol::ledger::{Run, TaskOwner};
-use protocol::messages::{PendingHandler, Response, Status};
-use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::wire::{Completion, Encoded, HandlerOwner, Notifier, Operation, Request};
+use protocol::wire::{
+    Encoded, HandlerOwner, Notifications, Notifier, Operation, PendingHandler, Request, Response,
+    Status,
+};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -48,6 +50,7 @@ pub struct RunLog {
     /// True if an undo has reverted this user's changes. The next apply may not run as other users.
     has_restored: bool,
     is_closed: bool,
+    jobs: CollectedJobs,
 }
 
 impl RunLog {
@@ -56,8 +59,18 @@ impl RunLog {
         self.declarations.push(declaration);
     }
 
+    /// Removes and returns what the last request has declared.
+    pub fn take_last(&mut self) -> Option<Declaration> {
+        self.declarations.pop()
+    }
+
+    /// Takes over what async jobs have declared since the last call. `run` is the ID of the current
+    /// apply.
+    pub fn collect_jobs(&mut self, host: &mut Host, run: Option<&str>) {
+        self.declarations.extend(self.jobs.collect(host, run));
+    }
+
     /// Gives a task the earlier declarations of this run that it must respect.
-    #[doc(hidden)]
     pub fn add_context(&self, mut task: TrackedTask) -> TrackedTask {
         if task.declaration.task.module == "firewall" {
             let is_relevant = |earlier: &&Declaration| {
@@ -93,16 +106,6 @@ impl RunLog {
         }
     }
 
-    /// Returns the run's declarations as tasks of ledger version 1.
-    pub fn as_version1(
-        &mut self,
-        journals: &mut RunJournals,
-        run: &Run,
-    ) -> Vec<protocol::ledger::ExecutedTask> {
-        self.add_declarations_of_other_agents(journals, run, true);
-        self.declarations.iter().filter_map(version1::declaration_to_version1).collect()
-    }
-
     /// Runs the query of a request.
     fn answer_query(
         &mut self,
@@ -111,7 +114,7 @@ impl RunLog {
         journals: &mut RunJournals,
         request: &Request,
         query: Query,
-    ) -> Result<Completion, String> {
+    ) -> Result<Response, String> {
         let response = Response { id: request.id, ..Response::default() };
         if let Query::Undo(step) = &query
             && request.is_live()
@@ -121,16 +124,14 @@ impl RunLog {
                 step.runs.iter().filter_map(|run| undo::run_directory(&step.owner, run)).collect();
         }
         match query {
-            Query::Summary(name) => {
-                Ok(with_answer(response, &storage::read_folded()?.summary(host, &name)))
+            Query::Summary => {
+                Ok(with_answer(response, &storage::read_folded()?.part_summary(host)))
             }
-            Query::Drift(name, project) => {
-                let scope = DriftScope { host: name, project, ..DriftScope::default() };
-                Ok(with_answer(response, &check_drift(host, modules, &scope)?))
+            Query::History(names) => Ok(with_answer(response, &storage::read()?.history(&names))),
+            Query::DeclaredTasks(owner) => {
+                Ok(with_answer(response, &storage::read()?.declared_tasks_of(&owner)))
             }
-            Query::DriftIn(scope) => {
-                Ok(with_answer(response, &check_drift(host, modules, &scope)?))
-            }
+            Query::Drift(scope) => Ok(with_answer(response, &check_drift(host, modules, &scope)?)),
             Query::Adopt(adoption) => Ok(with_answer(response, &adoption.run(host)?)),
             Query::Revoked(report) => {
                 Ok(with_answer(response, &storage::read_folded()?.revoked_access(&report)))
@@ -194,7 +195,7 @@ impl RunLog {
             .unwrap_or_default();
         let mut inspection = Inspection {
             user,
-            root_has_ledger: super::released::is_kept_by_root(),
+            root_has_ledger: store::root_may_have("ledger.json"),
             ..Inspection::default()
         };
         let Some(host_run) = run.hosts.first() else { return Ok(inspection) };
@@ -314,18 +315,16 @@ impl RunLog {
         removes_packages: bool,
     ) -> (Response, Vec<KeptResource>) {
         let steps = removal::prepare(host, modules, orphans, removes_packages);
-        host.begin_module_run(
-            request.is_live(),
-            orphans.first().map(|orphan| orphan.record.environment.clone()).unwrap_or_default(),
-        );
-        host.owes.clone_from(&request.notifications.handlers);
-        host.set_handler_origin(None, request.notifications.owner.clone());
-        host.reviewed.clone_from(&request.reviewed_packages);
-        request
-            .lockout
-            .access_backup_id
-            .iter()
-            .for_each(|run| host.enable_lockout_protection(run.clone()));
+        host.begin_module_run(ModuleRun {
+            is_live: request.is_live(),
+            environment: orphans
+                .first()
+                .map(|orphan| orphan.record.environment.clone())
+                .unwrap_or_default(),
+            notifications: Notifications { notifier: None, ..request.notifications.clone() },
+            access_backup_id: request.lockout.access_backup_id.clone(),
+            ..ModuleRun::default()
+        });
         tracked_task(request, (modules.traits)(&request.module), TaskSecrets::default())
             .into_iter()
             .for_each(|task| host.track(task));
@@ -366,30 +365,6 @@ impl RunLog {
         (finish_module_run(host, request, status), kept)
     }
 
-    /// Prunes a task of ledger version 1, for library users that send `Request::undo`.
-    fn undo_version1_task(
-        &mut self,
-        host: &mut Host,
-        modules: ModuleRegistry<'_>,
-        request: &Request,
-        undo: &protocol::messages::UndoRequest,
-    ) -> Response {
-        let owner = TaskOwner { project: undo.task.project.clone(), host: undo.task.host.clone() };
-        let orphans =
-            version1::ledger_for_undo(undo).orphans(host, modules, 0, &RunReport::default(), &[]);
-        let (response, kept) =
-            self.remove_orphans(host, modules, request, (&owner, &orphans), undo.packages);
-        // The callers of this format cannot settle anything.
-        self.handled_orphans.append(&mut self.unremovable_orphans);
-        Response {
-            kept: kept
-                .into_iter()
-                .map(|kept| version1::to_retained_resource(&orphans[kept.index], kept.reason))
-                .collect(),
-            ..response
-        }
-    }
-
     /// Writes the run into the ledger.
     ///
     /// # Errors
@@ -401,6 +376,7 @@ impl RunLog {
         journals: &mut RunJournals,
         run: Run,
     ) -> Result<(), String> {
+        self.collect_jobs(host, Some(&run.id));
         self.add_declarations_of_other_agents(
             journals,
             &run,
@@ -418,8 +394,8 @@ impl RunLog {
         if report.scope.is_destroy {
             log.handled_orphans.append(&mut log.unremovable_orphans);
         }
-        host.begin_module_run(true, Vec::new());
-        host.begin_module_run(false, Vec::new());
+        host.begin_module_run(ModuleRun::new(true, Vec::new()));
+        host.begin_module_run(ModuleRun::default());
         let ended = EndedRun {
             report: &report,
             declarations: &log.declarations,
@@ -429,6 +405,7 @@ impl RunLog {
             modules: Some(modules),
         };
         let unreachable = storage::update_folded(|ledger| {
+            log.jobs.record_other_runs(host, ledger);
             ledger.record_run(host, &ended);
             unreachable_handlers(ledger, &report)
         });
@@ -436,6 +413,7 @@ impl RunLog {
             gaps::mark_unrecorded(&report.run);
         }
         let unreachable = unreachable?;
+        log.jobs.delete_files();
         let Some((file, unreachable)) =
             pending_handlers::file_path().zip(unreachable.filter(|all| !all.is_empty()))
         else {
@@ -457,26 +435,24 @@ pub fn handle_ledger_request(
     modules: ModuleRegistry<'_>,
     journals: &mut RunJournals,
     request: &Request,
-) -> Completion {
+) -> Response {
     // This drops what earlier tasks have cached, and in an apply what check mode has simulated.
-    host.begin_module_run(request.is_live(), Vec::new());
-    host.begin_module_run(false, Vec::new());
+    host.begin_module_run(ModuleRun::new(request.is_live(), Vec::new()));
+    host.begin_module_run(ModuleRun::default());
     let result = match &request.operation {
         Operation::QueryLedger(message) => message
             .query
             .decode()
             .and_then(|query| log.answer_query(host, modules, journals, request, query)),
-        Operation::PruneTask(undo) => {
-            Ok(log.undo_version1_task(host, modules, request, undo).into())
-        }
         Operation::RunModule
         | Operation::Inspect(_)
         | Operation::JournalOnly
-        | Operation::InjectDrift(_) => Err("the request is not about the ledger".to_owned()),
+        | Operation::StartJob(_)
+        | Operation::InjectDrift { .. } => Err("the request is not about the ledger".to_owned()),
     };
     result.unwrap_or_else(|why| {
         let status = Status::Failed(Failure::new(why));
-        Response { id: request.id, status, ..Response::default() }.into()
+        Response { id: request.id, status, ..Response::default() }
     })
 }
 
@@ -510,8 +486,8 @@ fn check_drift(
     Ok(ledger.drift(host, modules, scope))
 }
 
-fn with_answer(response: Response, answer: &impl Serialize) -> Completion {
-    Completion { answer: Some(Encoded::new(answer)), ..response.into() }
+fn with_answer(response: Response, answer: &impl Serialize) -> Response {
+    Response { answer: Some(Encoded::new(answer)), ..response }
 }
 
 fn status_of(result: Result<Outcome, ModuleError>, is_live: bool) -> Status {
@@ -529,7 +505,7 @@ fn finish_module_run(host: &mut Host, request: &Request, status: Status) -> Resp
         id: request.id,
         status,
         changes,
-        access: host.finish_lockout_tracking(),
+        affects_access: host.finish_lockout_tracking(),
         warnings: host.take_warnings(),
         ..Response::default()
     }
@@ -541,16 +517,14 @@ fn undo_step(
     modules: ModuleRegistry<'_>,
     request: &Request,
     step: StepRequest,
-) -> Completion {
+) -> Response {
     let restore = PreparedUndoStep::prepare(host, modules, step);
-    host.begin_module_run(request.is_live(), Vec::new());
-    host.is_awaited = false;
-    host.reviewed.clone_from(&request.reviewed_packages);
-    request
-        .lockout
-        .access_backup_id
-        .iter()
-        .for_each(|run| host.enable_lockout_protection(run.clone()));
+    host.begin_module_run(ModuleRun {
+        is_live: request.is_live(),
+        is_before_any_change: true,
+        access_backup_id: request.lockout.access_backup_id.clone(),
+        ..ModuleRun::default()
+    });
     let mut answer = StepAnswer::default();
     let result = host.run_with_review(&request.module, |host| restore.perform(host, &mut answer));
     let result = match crate::files::sync_new_files() {

@@ -3,7 +3,7 @@
 use super::model::TaskRecord;
 use super::orphan::Orphan;
 use super::source::{InventoryId, may_be_same_inventory};
-use protocol::messages::PendingHandler;
+use protocol::wire::PendingHandler;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::time::Duration;

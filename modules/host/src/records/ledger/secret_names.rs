@@ -4,10 +4,9 @@
 //! component is found again by listing its directory, so the ledger reveals nothing that the file
 //! system does not.
 
-use super::encoding::MASK;
-use super::encoding::{digest, to_path};
+use super::encoding::{MASK, digest, to_path};
 use super::model::Ledger;
-use protocol::unstable::caseless;
+use protocol::caseless;
 use protocol::value::Value;
 use protocol::wire::Secrets;
 use std::collections::HashMap;
@@ -55,7 +54,6 @@ fn secrets_in<'s>(text: &str, secrets: &'s [String]) -> Vec<&'s str> {
 
 impl TaskSecrets {
     /// Returns true if the task has `diff: false`.
-    #[doc(hidden)]
     pub fn hides_diff(&self) -> bool {
         self.hides_diff
     }

@@ -32,7 +32,6 @@ pub struct Skip {
     pub may_run: bool,
     /// True if a condition on the project's own settings was false, so that the resources may be
     /// unwanted. False if the task may only have no work to do. Only a prune finds that out.
-    #[doc(hidden)]
     #[serde(default)]
     pub is_switched_off: Option<bool>,
     /// Each skipped item by its key, with the IDs of the steps that skipped it.
@@ -66,7 +65,6 @@ pub(super) enum Resemblance {
 
 /// A task as written in the playbook. In `name` and `target`, `*` replaces templates.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SkippedTask {
     /// The task's name, or its module if it has none.
     pub name: String,
@@ -152,20 +150,17 @@ impl Skip {
 
 impl SkippedTasks {
     /// Returns the entry of the task whose definition has this digest.
-    #[doc(hidden)]
     pub fn entry(&mut self, definition: String) -> &mut Skip {
         Arc::make_mut(self.by_definition.entry(definition).or_default())
     }
 
     /// Returns true if the task whose definition has this digest has an entry.
-    #[doc(hidden)]
     pub fn has_entry(&self, definition: &str) -> bool {
         self.by_definition.contains_key(definition)
     }
 
     /// Makes a task's entry share its memory with the one in `pool` if they are equal, and otherwise
     /// puts it there. Most hosts skip a task in the same way.
-    #[doc(hidden)]
     pub fn share_entry(&mut self, definition: &str, pool: &mut SkippedTasks) {
         let Some(own) = self.by_definition.get_mut(definition) else { return };
         match pool.by_definition.get(definition) {
@@ -175,7 +170,6 @@ impl SkippedTasks {
     }
 
     /// Removes what a step has skipped.
-    #[doc(hidden)]
     pub fn withdraw(&mut self, definition: &str, step: u32) {
         let Some(skip) = self.by_definition.get_mut(definition).map(Arc::make_mut) else { return };
         skip.items.retain(|_, (_, steps)| {
@@ -206,28 +200,11 @@ impl SkippedTasks {
         skip.add_item_text(item);
     }
 
-    /// Adds an include that was not evaluated. `target` is the file or role that it names, unless
-    /// that is a template.
-    pub fn add_include(&mut self, target: Option<&str>) {
-        self.add_subject(SkipSubject::Include(target.unwrap_or_default().to_owned()));
-    }
-
     /// Records that the task at `location` (`file:line`) has run.
     pub fn record_task_run(&mut self, location: &str) {
         if !self.visited_files.contains(file_of(location)) {
             self.visited_files.insert(file_of(location).to_owned());
         }
-    }
-
-    /// Returns true if the task that was recorded with this name and `file:line` may be among the
-    /// skipped ones.
-    pub fn may_contain_task(&self, name: &str, location: &str) -> bool {
-        let role = protocol::wire::released::role_in_name(name);
-        let recorded =
-            RecordedTask { name, role, location, module: None, resource_names: Vec::new() };
-        self.by_definition
-            .values()
-            .any(|skip| self.resemblance(skip, &recorded) != Resemblance::None)
     }
 
     pub(super) fn resemblance(&self, skip: &Skip, recorded: &RecordedTask<'_>) -> Resemblance {

@@ -3,8 +3,9 @@
 use super::generations::EndedRun;
 use super::ids::named_id;
 use super::loading::{self, LoadError, LoadedLedger};
-use super::model::RunOutcome;
-use super::model::{Deployment, FILE_NAME, Ledger, MIN_TREE_FILES, VERSION, VERSION_WITH_GROUPS};
+use super::model::{
+    Deployment, FILE_NAME, Ledger, MIN_TREE_FILES, RunOutcome, VERSION, VERSION_WITH_GROUPS,
+};
 use super::report::RunReport;
 use super::scope::RunScope;
 use super::tracker::Declaration;
@@ -12,8 +13,7 @@ use super::undo;
 use crate::large_content::LargeContent;
 use crate::state_files::{pending_handlers, store};
 use crate::{BlobSource, Host};
-use protocol::ledger::{OwnerOverlap, Run, TaskOwner, UndoneTask};
-use protocol::messages::UndeclaredResources;
+use protocol::ledger::{Run, TaskOwner};
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use protocol::wire::{Encoded, FromAgent};
@@ -126,17 +126,9 @@ impl BlobSource for NoContent {
     }
 }
 
-/// Records a run that has no active agent: either it was killed, or a caller passes it in the
-/// format of ledger version 1.
-pub(crate) fn record_past_run(
-    run: Run,
-    declarations: &[Declaration],
-    undone: &[UndoneTask],
-    outcome: RunOutcome,
-) -> Result<(), String> {
+/// Records a run whose agent was killed.
+pub(crate) fn record_interrupted_run(run: Run, declarations: &[Declaration]) -> Result<(), String> {
     let mut host = Host::without_http(Box::new(NoContent));
-    let handled_orphans: Vec<(TaskOwner, ResourceId)> =
-        undone.iter().flat_map(super::version1::removed_resources).collect();
     let mut report = RunReport::of(run);
     if let Some(declaration) = declarations.iter().find(|declaration| declaration.owner.is_some()) {
         report.scope.inventory.clone_from(&declaration.task.source.inventory);
@@ -144,23 +136,23 @@ pub(crate) fn record_past_run(
     let ended = EndedRun {
         report: &report,
         declarations,
-        handled_orphans: &handled_orphans,
+        handled_orphans: &[],
         reverted: &[],
-        outcome,
+        outcome: RunOutcome::Interrupted,
         modules: None,
     };
     update_folded(|ledger| ledger.record_run(&mut host, &ended)).map(drop)
 }
 
 /// Returns the response to `FindTaskOwners`.
-pub fn task_owners(user: &str) -> FromAgent {
+pub fn task_owners() -> FromAgent {
     // An unreadable ledger has no names to take over.
     let ledger = read_folded().unwrap_or_default();
-    let names = UndeclaredResources {
-        user: user.to_owned(),
-        names: ledger.deployment_names(),
-        ..UndeclaredResources::default()
-    };
+    let deployments = ledger.deployments.iter();
+    let names = deployments
+        .filter(|deployment| deployment.declared_tasks().next().is_some())
+        .map(Deployment::owner)
+        .collect();
     let mut owners = HashSet::new();
     let mut last_runs = ledger.generations();
     last_runs.reverse();
@@ -172,7 +164,7 @@ pub fn task_owners(user: &str) -> FromAgent {
 }
 
 /// Renames a project, or forgets it if `to` is `None`. Returns the number of its tasks.
-pub(crate) fn rename_project(project: &str, to: Option<&str>) -> Result<usize, String> {
+pub fn rename_project(project: &str, to: Option<&str>) -> Result<usize, String> {
     let Ledger { deployments, runs, .. } = &*read_folded()?;
     if deployments.iter().all(|deployment| deployment.project != project)
         && runs.iter().all(|past| past.run.project != project)
@@ -225,22 +217,6 @@ impl Ledger {
             .filter(|(_, entry)| entry.hides_diff && !entry.absent)
             .filter_map(|(id, _)| id.whole().path())
             .map(|path| crate::normalize_path(&path))
-    }
-
-    /// Returns the projects and hosts that have current tasks.
-    pub(crate) fn deployment_names(&self) -> Vec<OwnerOverlap> {
-        let summarise = |deployment: &Deployment| {
-            let name =
-                TaskOwner { project: deployment.project.clone(), host: deployment.host.clone() };
-            OwnerOverlap {
-                name,
-                tasks: deployment.declared_tasks().count(),
-                same: 0,
-                missing: 0,
-                last: String::new(),
-            }
-        };
-        self.deployments.iter().map(summarise).filter(|summary| summary.tasks > 0).collect()
     }
 }
 

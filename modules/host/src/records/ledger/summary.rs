@@ -2,15 +2,15 @@
 
 use super::gaps::{self, RecordGap};
 use super::generations::Generation;
-use super::model::{Commit, Ledger};
+use super::model::Ledger;
 use super::source::InventoryId;
 use crate::Host;
 use crate::state_files::{run_lock, store};
 use indexmap::IndexSet;
 use protocol::ledger::TaskOwner;
-use protocol::unstable::name_service::{self, Key, PasswdEntry};
+use protocol::name_service::{self, Key, PasswdEntry};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -56,31 +56,7 @@ pub struct DeploymentSummary {
 }
 
 impl Ledger {
-    pub(super) fn summary(&self, host: &mut Host, host_name: &str) -> Summary {
-        let commits = self.runs.iter().filter_map(|past| {
-            Some((past.run.id.clone(), Commit { content: None, ..past.commit.clone()? }))
-        });
-        let deployments = self.deployments.iter().filter(|deployment| deployment.host == host_name);
-        Summary {
-            commits: commits.collect(),
-            users: deployments
-                .map(|deployment| (deployment.project.clone(), deployment.users.clone()))
-                .collect(),
-            undos: self
-                .runs
-                .iter()
-                .filter(|past| past.is_undo)
-                .map(|past| past.run.id.clone())
-                .collect(),
-            part: self.part_summary(host),
-            changes: (self.runs.iter())
-                .filter(|past| past.run.hosts.iter().any(|host_run| host_run.host == host_name))
-                .filter_map(|past| Some((past.run.id.clone(), past.changes.clone()?)))
-                .collect(),
-        }
-    }
-
-    fn part_summary(&self, host: &mut Host) -> PartSummary {
+    pub(super) fn part_summary(&self, host: &mut Host) -> PartSummary {
         let uid = rustix::process::geteuid().as_raw();
         let deployments: Vec<DeploymentSummary> = self
             .deployments
@@ -99,7 +75,7 @@ impl Ledger {
             home: std::env::var("HOME").ok(),
             keeps_records: store::state_file_path("").is_some(),
             // A killed run leaves undo data without a ledger.
-            root_has_records: super::released::is_kept_by_root() || store::root_may_have("undo"),
+            root_has_records: store::root_may_have("ledger.json") || store::root_may_have("undo"),
             other_users: users_with_records(),
             unended: deployments
                 .iter()
@@ -185,25 +161,4 @@ fn has_network_homes() -> bool {
         fields.next().is_some_and(|path| Path::new(path).starts_with("/home"))
             && matches!(fields.next(), Some("autofs" | "nfs" | "nfs4" | "cifs"))
     })
-}
-
-/// The ledger data that `ReadLedger` does not return.
-#[derive(Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Summary {
-    /// The commits of runs, by run ID.
-    pub commits: BTreeMap<String, Commit>,
-    /// The users that each project's tasks became.
-    pub users: BTreeMap<String, BTreeSet<String>>,
-    /// The IDs of the runs that were undos.
-    #[serde(default)]
-    pub undos: BTreeSet<String>,
-    /// This user's part of the machine's record.
-    #[doc(hidden)]
-    #[serde(default)]
-    pub part: PartSummary,
-    /// What each run has changed, by run ID. Earlier releases did not record it.
-    #[doc(hidden)]
-    #[serde(default)]
-    pub changes: BTreeMap<String, super::model::RunChanges>,
 }

@@ -1,7 +1,6 @@
 //! Collects the resources that a task declares or changes, while its module runs.
 
-use super::encoding::digest;
-use super::encoding::{file_stamp, size_and_mtime};
+use super::encoding::{digest, file_stamp, size_and_mtime};
 use super::environment_values::{EnvironmentValues, is_credential_variable};
 use super::ids::{named_id, part_id};
 use super::model::{
@@ -17,12 +16,11 @@ use crate::files::{DesiredPath, Entry, FileKind, display_path};
 use crate::traits::ModuleTraits;
 use indexmap::{IndexMap, IndexSet};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::ledger::TaskOwner;
-use protocol::model::kind::Kind;
 use protocol::model::resource::{FilePartKind, ResourceId};
 use protocol::outcome::ModuleError;
-use protocol::unstable::private_keys;
-use protocol::value::{Map, Value};
+use protocol::value::{Map, Value, private_keys};
 use protocol::wire::Request;
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
@@ -449,7 +447,6 @@ impl Host {
 
     /// Declares the whole content of a file that the task writes, although its module does not
     /// always own its files. Drift then compares the file with its recorded digest.
-    #[doc(hidden)]
     pub fn declare_content(&mut self, path: &Path) -> Result<(), ModuleError> {
         let resolved_path = self.files().resolve_recording_links(path, true, &mut Vec::new())?;
         let id = ResourceId::of_path(&resolved_path);
@@ -521,7 +518,7 @@ impl Host {
         }
         self.track_path(path, &DesiredPath { follow: true, ..DesiredPath::default() })?;
         let container = ResourceId::of_path(&self.files().resolve_symlinks(path)?);
-        let is_secret = self.secret || self.holds_secret(path);
+        let is_secret = self.writes_secret || self.holds_secret(path);
         self.tracker()
             .into_iter()
             .for_each(|tracker| tracker.record_part(container.clone(), before, part, is_secret));
@@ -543,7 +540,7 @@ impl Host {
             || self.account_lookup().user_name(rustix::process::geteuid().as_raw()),
             |user| Ok(user.to_owned()),
         )?;
-        let (id, is_secret) = (named_id(Kind::Crontab.name(), &account), self.secret);
+        let (id, is_secret) = (named_id(Kind::Crontab.name(), &account), self.writes_secret);
         if let Some(tracker) = self.tracker() {
             tracker.findings.entry(id.clone()).or_insert_with(|| {
                 Finding::new(
@@ -584,7 +581,7 @@ impl Host {
             Some(Entry::Link(_)) => FileKind::Link,
             Some(Entry::Absent) | None => found.unwrap_or(FileKind::File),
         };
-        let is_secret = desired.secret || self.secret;
+        let is_secret = desired.secret || self.writes_secret;
         let context = self.metadata().context.mask();
         let metadata =
             (self.live && found.is_some()).then(|| self.files().metadata_on_disk(&resolved_path));
@@ -701,7 +698,7 @@ impl Host {
         }
         tracker.declaration.changed = true;
         let existed = change.action != Action::Create;
-        let kind = Kind::of(&change.kind);
+        let kind = change.kind.get();
         if kind == Kind::Crontab {
             tracker
                 .findings

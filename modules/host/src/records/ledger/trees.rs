@@ -4,7 +4,7 @@
 use super::orphan::{Orphan, Tree};
 use super::replay::ModuleRegistry;
 use super::tracker::Declaration;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::collections::HashMap;
 
 fn is_leaf(kind: Kind) -> bool {

@@ -25,10 +25,14 @@ mod store;
 pub(crate) mod versions;
 mod xattr_fields;
 
+pub use capture::{begin_undo_recording, end_undo_recording, record_task_context};
 pub(super) use creations::{Creation, unfinished_creations};
+pub use holds::{Assessment, Holds};
 pub use messages::{
-    LedgerRun, RunEnd, StepAnswer, StepRequest, StoredRun, UndoHistory, UndoLimits, UndoRecording,
-    UndoStep,
+    LedgerRun, RunEnd, StepAnswer, StepContext, StepRequest, StoredRun, UndoHistory, UndoLimits,
+    UndoRecording, UndoStep, encode_undo_recording,
 };
 pub(super) use restore::PreparedUndoStep;
+pub use rollout::{Rollout, ServiceHealth, ServiceId, Wave};
 pub(super) use store::{delete_store, finish_run, move_store, run_directory, stored_runs};
+pub use versions::note_version;

@@ -1,23 +1,40 @@
-//! Converts from and to format 1 (version 1 of `ledger.json`), which lists tasks with their
-//! resources. Released programs read the ledger in that form.
+//! Converts version 1 of `ledger.json`, which lists tasks with their resources, and the journals of
+//! the same releases. Only the loaders of those files use this module.
 
 mod modules;
+pub(super) mod task;
 
-use super::encoding::digest;
-use super::encoding::size_and_mtime;
+use super::encoding::{digest, size_and_mtime};
 use super::ids::named_id;
 use super::model::{
-    Claim, Deployment, DriftCheck, EDIT_KIND, Ledger, ManagedProperties, Origin, RecordedContent,
+    Claim, DriftCheck, EDIT_KIND, Ledger, ManagedProperties, Origin, RecordedContent,
     RemovalPolicy, ResourceRecord, TaskRecord, TaskStatus, VERSION, is_path_kind,
 };
-use super::orphan::Orphan;
 use super::tracker::{Declaration, Finding, edit_id};
-use protocol::ledger::{self as v1, ExecutedTask, Resource, TaskMetadata, TaskOwner, UndoneTask};
-use protocol::messages::{RetainedResource, UndoRequest};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
+use protocol::ledger::{Resource, TaskMetadata, TaskOwner};
 use protocol::model::resource::ResourceId;
+use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::path::Path;
+use task::Task;
+
+/// A task that ran, as a journal has it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct ExecutedTask {
+    /// The task details from the controller.
+    pub(super) record: TaskMetadata,
+    /// The module.
+    module: String,
+    /// Its arguments.
+    args: Option<serde_json::Value>,
+    /// Its environment.
+    environment: Vec<(String, String)>,
+    /// True if it changed anything.
+    changed: bool,
+    /// The resources that it manages.
+    resources: Vec<Resource>,
+}
 
 fn id_of(resource: &Resource) -> ResourceId {
     if is_path_kind(&resource.kind) {
@@ -132,7 +149,7 @@ impl Ledger {
             .collect();
         for task in tasks {
             let index = self.find_or_add_deployment(&task.project, &task.host);
-            let v1::Task {
+            let Task {
                 name,
                 place: location,
                 module,
@@ -191,92 +208,10 @@ impl Ledger {
             self.deployments[index].tasks.push(record);
         }
     }
-
-    /// Returns the ledger in format 1, which represents a part by its file.
-    pub(crate) fn to_version1(&self) -> v1::Ledger {
-        let tasks = self.deployments.iter().flat_map(|deployment| {
-            deployment.tasks.iter().map(move |task| to_version1_task(deployment, task))
-        });
-        let tasks = tasks.filter(|task| !task.resources.is_empty()).collect();
-        v1::Ledger {
-            version: v1::VERSION,
-            runs: self.runs.iter().map(|recorded| recorded.run.clone()).collect(),
-            tasks,
-        }
-    }
-}
-
-fn to_version1_resource(entry: &ResourceRecord) -> Resource {
-    let ResourceRecord { kind, name, absent, secret, file_stamp: mark, .. } = entry.clone();
-    Resource {
-        kind,
-        name,
-        absent,
-        made: entry.origin == Origin::Created,
-        whole: false,
-        mark,
-        secret,
-    }
-}
-
-/// Converts a task's record to format 1.
-fn to_version1_task(deployment: &Deployment, task: &TaskRecord) -> v1::Task {
-    let entry = |id: &ResourceId| deployment.resources.get(id);
-    let created_parts = task
-        .claims
-        .iter()
-        .filter(|claim| entry(&claim.id).is_some_and(|entry| entry.origin == Origin::Created));
-    let with_new_part: HashSet<ResourceId> =
-        created_parts.filter_map(|claim| claim.id.container()).collect();
-    let resource = |claim: &Claim| {
-        let mut resource = to_version1_resource(
-            entry(&claim.id).filter(|entry| entry.kind != EDIT_KIND && claim.id.part.is_none())?,
-        );
-        if with_new_part.contains(&claim.id) {
-            resource.mark_as_edited();
-        }
-        Some(resource)
-    };
-    let TaskRecord {
-        name,
-        place: location,
-        module,
-        invocation_digest,
-        args,
-        environment,
-        first_run,
-        last_changing_run,
-        clone_id,
-        ..
-    } = task.clone();
-    let dropped = match &task.status {
-        TaskStatus::Declared => None,
-        TaskStatus::Skipped(run) | TaskStatus::Dropped(run) => Some(run.clone()),
-    };
-    let resources = task
-        .version1_resources
-        .clone()
-        .unwrap_or_else(|| task.claims.iter().filter_map(resource).collect());
-    let (project, host) = (deployment.project.clone(), deployment.host.clone());
-    v1::Task {
-        project,
-        host,
-        name,
-        place: location,
-        module,
-        identity: invocation_digest,
-        args,
-        environment,
-        since: first_run,
-        set: last_changing_run,
-        dropped,
-        clone: clone_id,
-        resources,
-    }
 }
 
 /// Converts a task from the journal of an earlier release.
-pub(crate) fn declaration_from_version1(executed: ExecutedTask) -> Declaration {
+pub(super) fn declaration_from_version1(executed: ExecutedTask) -> Declaration {
     let ExecutedTask {
         record:
             TaskMetadata { project, host, name, place: location, identity: invocation_digest, secret },
@@ -285,7 +220,7 @@ pub(crate) fn declaration_from_version1(executed: ExecutedTask) -> Declaration {
         environment,
         changed,
         resources,
-    } = executed.without_unrecorded_data();
+    } = executed;
     let path_digest = path_argument_digest(args.as_ref());
     let task = TaskRecord {
         name,
@@ -337,71 +272,9 @@ pub(crate) fn declaration_from_version1(executed: ExecutedTask) -> Declaration {
     }
 }
 
-/// Converts a declaration to format 1's record of a task that ran; `None` if it declares nothing.
-pub(crate) fn declaration_to_version1(declaration: &Declaration) -> Option<ExecutedTask> {
-    let (TaskOwner { project, host }, task) =
-        (declaration.owner.clone()?, declaration.task.clone());
-    let resource = |finding: &Finding| {
-        let Finding { kind, name, absent, secret, .. } = finding.clone();
-        Resource { kind, name, absent, made: !finding.existed, whole: false, mark: None, secret }
-    };
-    let mut unfolded = declaration.clone();
-    unfolded.unfold(|_| true);
-    let findings = unfolded
-        .findings
-        .iter()
-        .filter(|finding| finding.claim.id.part.is_none() && finding.kind != EDIT_KIND);
-    Some(ExecutedTask {
-        record: TaskMetadata {
-            project,
-            host,
-            name: task.name,
-            place: task.place,
-            identity: task.invocation_digest,
-            secret: declaration.has_secrets,
-        },
-        module: task.module,
-        args: task.args,
-        environment: task.environment,
-        changed: declaration.changed,
-        resources: findings.map(resource).collect(),
-    })
-}
-
-/// Returns the resources that pruning a format 1 task has removed, each with its project and host.
-pub(super) fn removed_resources(undone: &UndoneTask) -> Vec<(TaskOwner, ResourceId)> {
-    let owner = TaskOwner { project: undone.task.project.clone(), host: undone.task.host.clone() };
-    let removed = undone
-        .task
-        .resources
-        .iter()
-        .filter(|resource| !undone.left.iter().any(|left| left.is_same_resource(resource)));
-    removed.map(|resource| (owner.clone(), id_of(resource))).collect()
-}
-
-/// Returns a ledger whose first deployment holds the task to undo, and whose other deployments hold
-/// the resources to keep.
-pub(super) fn ledger_for_undo(undo: &UndoRequest) -> Ledger {
-    let dropped = v1::Task { dropped: Some(String::new()), ..undo.task.clone() };
-    let other = |(resource, owner_label): &(Resource, String)| {
-        let project = owner_label.strip_prefix("the project ").unwrap_or(owner_label).to_owned();
-        v1::Task { project, dropped: None, resources: vec![resource.clone()], ..undo.task.clone() }
-    };
-    let mut ledger = Ledger {
-        version1_tasks: [dropped].into_iter().chain(undo.others.iter().map(other)).collect(),
-        ..Ledger::default()
-    };
-    ledger.migrate();
-    ledger
-}
-
-/// Describes a kept orphan in format 1. `given_up` is true if it can never be pruned.
-pub(super) fn to_retained_resource(orphan: &Orphan, why: String) -> RetainedResource {
-    RetainedResource {
-        resource: to_version1_resource(&orphan.entry),
-        why,
-        given_up: orphan.retention.as_ref().is_some_and(|retention| retention.is_permanent),
-    }
+/// Returns the role of a task whose release stored it only as a prefix of the name.
+pub(super) fn role_in_name(task_name: &str) -> &str {
+    task_name.split_once(" : ").map_or("", |(role, _)| role)
 }
 
 #[cfg(test)]
@@ -411,9 +284,9 @@ mod tests {
     #[test]
     fn released_ledgers_migrate_without_loss() {
         for fixture in [
-            "released/ledger.json",
-            "runs/released/ledger.json",
-            "released/c0b52f9c/ledger/ledger.json",
+            "released/0.1.0-fde092d/ledger.json",
+            "released/0.1.0-3f3b2a51/state/ledger.json",
+            "released/0.1.0-c0b52f9c/ledger/ledger.json",
         ] {
             let text = std::fs::read_to_string(format!(
                 "{}/../../engine/tests/{fixture}",
@@ -424,14 +297,23 @@ mod tests {
             ledger.migrate();
             let written = serde_json::to_string(&ledger).unwrap();
             let reread: Ledger = serde_json::from_str(&written).unwrap();
-            assert_eq!(
-                reread.to_version1(),
-                serde_json::from_str::<v1::Ledger>(&text).unwrap(),
-                "{fixture}"
-            );
-            // Released versions leave a file alone only if they can parse it and find a later
-            // version.
-            assert_eq!(serde_json::from_str::<v1::Ledger>(&written).unwrap().version, VERSION);
+            let original: serde_json::Value = serde_json::from_str(&text).unwrap();
+            let runs: Vec<_> = reread.runs.iter().map(|past| &past.run).collect();
+            assert_eq!(serde_json::to_value(runs).unwrap(), original["runs"], "{fixture}");
+            let tasks = reread.deployments.iter().flat_map(|deployment| &deployment.tasks);
+            let stored = Vec::<Task>::deserialize(&original["tasks"]).unwrap();
+            assert_eq!(tasks.clone().count(), stored.len(), "{fixture}");
+            for (task, stored) in tasks.zip(stored) {
+                assert_eq!(
+                    (&task.name, &task.invocation_digest, &task.args),
+                    (&stored.name, &stored.identity, &stored.args)
+                );
+                assert_eq!(
+                    (&task.first_run, &task.last_changing_run),
+                    (&stored.since, &stored.set)
+                );
+                assert_eq!(task.version1_resources, Some(stored.resources));
+            }
         }
     }
 }

@@ -17,13 +17,13 @@ use super::{
     FINISHED_MARKER, RollbackState, SCRIPT_FILE, STARTED_MARKER, STEPS_FILE, TIMERS_DIRECTORY,
     timer_directory,
 };
-use crate::Host;
 use crate::command::quoted;
 use crate::firewall::{Backend, OpenPorts};
 use crate::state_files::run_lock::{ancestor_pids, boot_id, monotonic_secs, process_start_time};
 use crate::state_files::store;
+use crate::{Host, ModuleRun};
 use protocol::change::Change;
-use protocol::model::kind::Mechanism;
+use protocol::kind::Mechanism;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use std::fs::{self, File};
@@ -32,9 +32,6 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
-
-#[doc(hidden)]
-pub use crate::compat::rollback_access::*;
 
 /// Seconds of silence, well over one heartbeat, after which the connection is probed. The rollback
 /// must happen before ssh times out at 60 seconds.
@@ -87,7 +84,7 @@ static LAST_LOGIN_STATE: Mutex<Option<LoginState>> = Mutex::new(None);
 impl Host {
     /// Enables lockout protection for the current module run: whatever affects logins is backed up
     /// under the ID `run` before it changes.
-    pub fn enable_lockout_protection(&mut self, run: String) {
+    pub(crate) fn enable_lockout_protection(&mut self, run: String) {
         self.memory.module_run.set(LockoutTracker::of(run));
     }
 
@@ -579,7 +576,7 @@ pub fn open_ssh_port(host: &mut Host, id: &str) -> Option<String> {
         .into_iter()
         .find(|backend| backend.name() == enabled_backend)?;
     let port = controller_login().and_then(|login| login.ssh_port).unwrap_or(22);
-    host.begin_module_run(true, Vec::new());
+    host.begin_module_run(ModuleRun::new(true, Vec::new()));
     let ports = OpenPorts::parse(&port.to_string(), None).ok()?;
     let opened = host.firewall().converge(backend, &[ports], true, true, None);
     host.finish_module_run();
@@ -590,7 +587,7 @@ pub fn open_ssh_port(host: &mut Host, id: &str) -> Option<String> {
 /// port of this connection.
 pub fn predicted_lockout(host: &mut Host) -> Option<String> {
     let port = controller_login()?.ssh_port?;
-    host.begin_module_run(false, Vec::new());
+    host.begin_module_run(ModuleRun::default());
     let backend = host.firewall().would_block_port(port).ok().flatten()?;
     Some(format!("{} would refuse port {port}", backend.name()))
 }

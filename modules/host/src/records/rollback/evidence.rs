@@ -11,7 +11,7 @@ use super::login_changes::{
 };
 use super::login_state::is_listening;
 use super::restore_commands::{RollbackPhase, RollbackStep};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::io::Write;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};

@@ -5,7 +5,7 @@ use crate::command::quoted;
 use crate::firewall::{Backend, RULE_LOADING_UNITS};
 use crate::{Command, Host};
 use protocol::change::Change;
-use protocol::model::kind::{Kind, Mechanism};
+use protocol::kind::Mechanism;
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
@@ -25,7 +25,7 @@ impl Host {
         change: &Change,
     ) -> Result<Option<Backend>, ModuleError> {
         let unit = change.name.strip_suffix(".service").unwrap_or(&change.name);
-        match Kind::of(&change.kind).mechanism() {
+        match change.kind.get().mechanism() {
             // A unit's files may no longer match the active rules, so those are backed up too.
             Mechanism::Systemd | Mechanism::InitScript => Ok(RULE_LOADING_UNITS
                 .iter()

@@ -1,7 +1,7 @@
 //! The SSH login or message bus that the controller used.
 
 use crate::state_files::run_lock::ancestor_pids;
-use protocol::unstable::name_service::{self, Key};
+use protocol::name_service::{self, Key};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::sync::OnceLock;

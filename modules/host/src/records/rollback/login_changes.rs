@@ -4,7 +4,7 @@
 use super::login::{Login, controller_login, has_directory_login};
 use crate::firewall::Backend;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::collections::HashMap;
 use std::ffi::OsString;
 use std::fs;
@@ -192,7 +192,7 @@ pub(super) fn may_lock_out(change: &Change, directories: &mut RealDirectories) -
             .iter()
             .any(|f| f.name == field && f.after.as_str().is_some_and(|w| values.contains(&w)))
     };
-    match Kind::of(&change.kind) {
+    match change.kind.get() {
         kind if kind.is_path() => {
             path_affects_login(name, directories) || !creates && contains_login_path(name)
         }
@@ -331,7 +331,7 @@ pub fn may_affect_logins(line: &str) -> bool {
 /// Returns the firewall that this change enables or makes deny by default, if any.
 pub(super) fn enabled_firewall(change: &Change) -> Option<Backend> {
     let name = change.name.strip_suffix(".service").unwrap_or(&change.name);
-    let (backend, fields) = match (Kind::of(&change.kind), name) {
+    let (backend, fields) = match (change.kind.get(), name) {
         (Kind::Ufw, _) => (Backend::Ufw, ["state", "default"]),
         (Kind::Unit | Kind::Service, "ufw") => (Backend::Ufw, ["state", ""]),
         (Kind::Unit | Kind::Service, "firewalld") => (Backend::Firewalld, ["state", ""]),

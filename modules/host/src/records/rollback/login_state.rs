@@ -6,7 +6,7 @@ use super::restore_commands::{RollbackPhase, RollbackStep, read_label, restore_l
 use crate::Host;
 use crate::command::quoted;
 use crate::records::ledger::removal_check::save_last_copy_commands;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use std::collections::BTreeMap;

@@ -4,7 +4,7 @@ use crate::command::quoted;
 use crate::records::ledger::removal_check::save_last_copy_commands;
 use crate::{Command, Host};
 use protocol::change::{Action, Change, Field};
-use protocol::model::kind::{Kind, Mechanism};
+use protocol::kind::{Kind, Mechanism};
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use serde::{Deserialize, Serialize};
@@ -39,7 +39,7 @@ pub(super) struct RollbackStep {
 /// Returns true if a change can be rolled back. A command qualifies only with `reruns_command`,
 /// because running it again applies the restored state.
 pub(super) fn can_roll_back(change: &Change, reruns_command: bool) -> bool {
-    match Kind::of(&change.kind).mechanism() {
+    match change.kind.get().mechanism() {
         Mechanism::Path
         | Mechanism::Systemd
         | Mechanism::InitScript
@@ -135,7 +135,7 @@ impl Host {
                 }
                 let mut restore = self.back_up_path(change, directory, number)?;
                 if let Some(source) =
-                    self.last_copy_source().filter(|_| Kind::of(&change.kind) == Kind::File)
+                    self.last_copy_source().filter(|_| change.kind.get() == Kind::File)
                 {
                     restore.insert_str(0, &save_last_copy_commands(&change.name, Some(source)));
                 }
@@ -175,7 +175,7 @@ impl Host {
     ) -> Result<String, ModuleError> {
         let name = quoted(&change.name);
         let Ok(stat) = fs::symlink_metadata(&change.name) else {
-            return Ok(if Kind::of(&change.kind) == Kind::Directory {
+            return Ok(if change.kind.get() == Kind::Directory {
                 format!("rmdir -- {name}")
             } else {
                 format!("rm -f -- {name}")
@@ -193,7 +193,7 @@ impl Host {
         // Writes follow the link, so it is the target that changes.
         let real = fs::canonicalize(&change.name)
             .ok()
-            .filter(|_| stat.is_symlink() && Kind::of(&change.kind) == Kind::File);
+            .filter(|_| stat.is_symlink() && change.kind.get() == Kind::File);
         let (from, name) = real.map_or_else(
             || (change.name.clone(), name),
             |real| (real.display().to_string(), quoted(&real.display().to_string())),
@@ -242,7 +242,7 @@ fn undo_sysctl_command(change: &Change) -> Option<String> {
 /// state; `None` if there is nothing to revert.
 fn undo_service_commands(change: &Change) -> Option<String> {
     let name = quoted(&change.name);
-    let is_unit = Kind::of(&change.kind) == Kind::Unit;
+    let is_unit = change.kind.get() == Kind::Unit;
     let service_command = |verb: &str| {
         if is_unit {
             format!("systemctl {verb} -- {name}")

@@ -17,14 +17,13 @@ use crate::overlay::creators::HostObject;
 use crate::overlay::footprint::Read;
 use crate::{Command, Host, Output};
 use converge::{placeholder_unit, predict_from_unit_file};
+pub use inputs::UnitInputs;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
+pub use readiness::{Probe, Readiness};
 pub use show::{Properties, Unit, full_unit_name};
 use std::path::{Path, PathBuf};
-
-#[doc(hidden)]
-pub use crate::compat::services_systemd::*;
 
 /// The service manager that a unit belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -174,10 +173,10 @@ impl Units<'_> {
 
     /// Reads only a unit's ID and its load, active and file state over D-Bus, which is much faster
     /// than reading all properties. Returns `None` unless this is an apply on a system unit whose
-    /// result is unused (`unseen`), or if the query fails.
+    /// result is unused, or if the query fails.
     fn read_basic_state(&mut self, name: &str) -> Result<Option<Unit>, ModuleError> {
         // A plan stores all of a unit's properties.
-        if !self.host.unseen
+        if !self.host.is_result_unused()
             || !self.host.is_live()
             || self.scope != Scope::System
             || self.is_offline()?

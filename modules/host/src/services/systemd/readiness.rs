@@ -5,8 +5,8 @@ use crate::Host;
 use crate::clients::http::{Request, send_request};
 use crate::notes::{read_note, write_note};
 use formats::digest::content_hash;
+use protocol::name_service::resolve_host;
 use protocol::outcome::{Failure, ModuleError};
-use protocol::unstable::name_service::resolve_host;
 use serde::{Deserialize, Serialize};
 use std::net::TcpStream;
 use std::path::Path;
@@ -137,7 +137,7 @@ fn check_url(url: &str, pattern: Option<&str>) -> Result<(), String> {
     let shown = crate::clients::http::without_credentials(url);
     let request = Request {
         timeout: PROBE_TIMEOUT,
-        patience: PROBE_TIMEOUT,
+        idle_timeout: PROBE_TIMEOUT,
         use_proxy: false,
         limit: MAX_ANSWER_BYTES,
         ..Request::get(url)

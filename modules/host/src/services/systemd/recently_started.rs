@@ -4,7 +4,7 @@
 use super::Scope;
 use crate::Host;
 use protocol::change::Change;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 use ureq::http::Uri;
@@ -20,7 +20,6 @@ struct StartedUnit {
 }
 
 /// The recently started services that have failed, or that systemd keeps restarting.
-#[doc(hidden)]
 pub struct DeadServices {
     /// Their names and last log lines.
     pub report: String,
@@ -38,7 +37,7 @@ impl Host {
 
     /// Forgets the started services if a change may start another process that a task waits for.
     pub(crate) fn forget_started_units_after(&mut self, change: &Change) {
-        let kind = Kind::of(&change.kind);
+        let kind = change.kind.get();
         if kind.is_event()
             || kind.is_workload()
             || kind.is_service() && kind != Kind::Unit
@@ -49,13 +48,11 @@ impl Host {
     }
 
     /// Like `dead_services_at`, for the host of a URL.
-    #[doc(hidden)]
     pub fn dead_services_at_url(&mut self, url: &str) -> Option<DeadServices> {
         self.dead_services_at(url.parse::<Uri>().ok()?.host()?.trim_matches(['[', ']']))
     }
 
     /// Returns the recently started services that are down, if `address` is a loopback address.
-    #[doc(hidden)]
     pub fn dead_services_at(&mut self, address: &str) -> Option<DeadServices> {
         let is_loopback = address == "localhost"
             || address.parse().is_ok_and(|ip: IpAddr| ip.is_loopback() || ip.is_unspecified());

@@ -114,7 +114,7 @@ impl Units<'_> {
     /// Queries and caches the system manager's properties in `MANAGER_PROPERTIES`, such as its
     /// version and last reload time. Returns `None` if no manager is running or it is too old to
     /// report them.
-    pub fn query_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
+    pub(crate) fn query_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
         let manager = match dbus::read_properties(
             dbus::MANAGER_OBJECT_PATH,
             "Manager",

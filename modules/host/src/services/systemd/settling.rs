@@ -33,7 +33,6 @@ impl Host {
     }
 
     /// Before a task that may use them, waits while the services that were just started are busy.
-    #[doc(hidden)]
     pub fn wait_for_starting_services(&mut self) {
         let Some(StartingServices(processes, since)) = self.memory.agent.take() else { return };
         let mut idle_samples = 0;

@@ -68,7 +68,7 @@ impl Unit {
     }
 
     /// Returns true if the unit is running, starting or still stopping.
-    pub fn is_stoppable(&self) -> bool {
+    pub(crate) fn is_stoppable(&self) -> bool {
         self.is_running() || self.property("ActiveState") == "deactivating"
     }
 

@@ -49,7 +49,6 @@ impl Unit {
     }
 
     /// Returns true if the service has exited since it was started, and systemd restarts it.
-    #[doc(hidden)]
     pub fn is_auto_restarted(&self) -> bool {
         self.is_running() && (self.restart_count() > 0 || self.is_awaiting_restart())
     }
@@ -97,8 +96,11 @@ impl Units<'_> {
     ///
     /// # Errors
     /// The unit's state cannot be read.
-    #[doc(hidden)]
-    pub fn is_crash_looping(&mut self, name: &str, unit: &Unit) -> Result<bool, ModuleError> {
+    pub(crate) fn is_crash_looping(
+        &mut self,
+        name: &str,
+        unit: &Unit,
+    ) -> Result<bool, ModuleError> {
         let is_predicted = self.host.planned_state(KIND, &self.overlay_key(name)).is_some();
         if is_predicted || !unit.is_auto_restarted() {
             return Ok(false);
@@ -119,7 +121,6 @@ impl Units<'_> {
     ///
     /// # Errors
     /// The unit's state cannot be read.
-    #[doc(hidden)]
     pub fn report_crash_loop(&mut self, name: &str, unit: &Unit) -> Result<bool, ModuleError> {
         if !self.is_crash_looping(name, unit)? {
             return Ok(false);
@@ -139,7 +140,6 @@ impl Units<'_> {
     ///
     /// # Errors
     /// The service does not start.
-    #[doc(hidden)]
     pub fn restart_afresh(&mut self, name: &str, unit: &mut Unit) -> Result<(), ModuleError> {
         let change = Change::new(Action::Update, KIND, name);
         let (before, after) =
@@ -157,7 +157,6 @@ impl Units<'_> {
     ///
     /// # Errors
     /// The service fails.
-    #[doc(hidden)]
     pub fn require_stable(&mut self, name: &str, unit: &mut Unit) -> Result<(), ModuleError> {
         if !self.host.is_live() {
             return Ok(());

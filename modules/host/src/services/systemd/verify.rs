@@ -35,7 +35,6 @@ impl Units<'_> {
     ///
     /// # Errors
     /// systemd would ignore a setting, or refuse to load the unit.
-    #[doc(hidden)]
     pub fn verify_file(
         &mut self,
         name: &str,

@@ -6,7 +6,7 @@
 
 use super::{Part, ResourceId};
 use crate::arguments::{self, Argument, Arguments, FromValue};
-use crate::model::kind::Kind;
+use crate::kind::Kind;
 use crate::value::{Map, Value};
 
 /// The function with which a module names the resources of a task.

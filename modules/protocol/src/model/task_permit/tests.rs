@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::change::Action::{self, Create, Delete, Run, Update};
-use crate::change::DIRECTORY_CONTENTS_FIELD;
+use crate::kind::DIRECTORY_CONTENTS_FIELD;
 use crate::model::format1::{read_name_pattern, read_text};
 use crate::model::partial::KnownPart;
 use crate::model::planned::Fingerprint;
@@ -163,13 +163,10 @@ fn an_excerpt_names_only_the_paths_that_the_plan_could_not_see() {
 #[test]
 fn an_open_version_permits_no_older_one_and_no_other_upgrade() {
     let upgrade = |label, version| change(Update, label, &[("version", "1", version)]);
-    for has_unbounded_versions in [false, true] {
-        let planned = ResourceChange { has_unbounded_versions, ..upgrade("package a", ">=1.10") };
-        let whole = TaskPermit::new([planned]);
-        for permit in [whole.excerpt(None), whole] {
-            assert!(permit.permits(&upgrade("package a", "1.10")));
-            assert_eq!(permit.permits(&upgrade("package a", "1.9")), has_unbounded_versions);
-            assert_eq!(permit.permits(&upgrade("package b", "2")), has_unbounded_versions);
-        }
+    let whole = TaskPermit::new([upgrade("package a", ">=1.10")]);
+    for permit in [whole.excerpt(None), whole] {
+        assert!(permit.permits(&upgrade("package a", "1.10")));
+        assert!(!permit.permits(&upgrade("package a", "1.9")));
+        assert!(!permit.permits(&upgrade("package b", "2")));
     }
 }

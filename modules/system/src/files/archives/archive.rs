@@ -9,8 +9,6 @@ mod pax;
 mod remove;
 
 // Keeps the import path from release 0.1.0, which external programs may use.
-#[doc(hidden)]
-pub use crate::compat::files_archives_archive::*;
 use host::Host;
 use host::files::content::large_content::{LargeContent, LargeContentWriter};
 use protocol::outcome::ModuleError;

@@ -9,8 +9,7 @@ use crate::files::archives::archive::{Kind, Member, Owner, Unpacked, unpack_with
 use host::Host;
 use host::clients::http::{Request, without_credentials};
 use host::files::content::large_content::LargeContent;
-use host::files::{Content, DesiredPath, Entry, FileKind, Mode};
-use host::unstable::Creation;
+use host::files::{Content, Creation, DesiredPath, Entry, FileKind, Mode};
 use options::Options;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -276,7 +275,7 @@ fn extract_member(
     if !ignores_archive_mode && !matches!(member.kind, Kind::Link(_)) {
         // A symbolic mode is applied on top of the mode in the archive.
         let archive_mode = if options.apply_umask {
-            member.mode & 0o777 & !host::unstable::umask()
+            member.mode & 0o777 & !host::files::umask()
         } else {
             member.mode
         };

@@ -7,6 +7,7 @@ use host::processes::command::split_words;
 use host::system::settings::Setting;
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 
@@ -45,7 +46,7 @@ module! {
     examples: [r#"{"bridge": "br-int", "fail_mode": "secure"}"#, r#"{"bridge": "br-int", "state": "absent"}"#],
 }
 
-const KIND: &str = "openvswitch bridge";
+const KIND: &str = Kind::OpenvswitchBridge.name();
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.bridge.as_str();
@@ -124,7 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let set_args =
             split_words(line).map_err(|reason| ModuleError::failed(format!("set: {reason}")))?;
         let command = switch.command(["set".to_string()].into_iter().chain(set_args));
-        host.record_change(Change::new(Action::Update, KIND, name).field(
+        host.record_change(Change::new(Action::Update, Kind::OpenvswitchBridge, name).field(
             "set",
             Value::Null,
             line.as_str(),

@@ -3,8 +3,7 @@
 
 use super::{Args, source_label};
 use formats::digest::content_hash;
-use host::Host;
-use host::unstable::{read_note, write_note};
+use host::{Host, read_note, write_note};
 use protocol::outcome::ModuleError;
 use std::path::Path;
 

@@ -6,6 +6,7 @@ pub mod tap;
 
 use host::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -163,8 +164,8 @@ impl Brew {
             return Ok(false);
         }
         let command = self.command(&[if wanted { "link" } else { "unlink" }, name]);
-        let change = Change::new(Action::Update, "link of the formula", name)
-            .field("linked", linked, wanted);
+        let change =
+            Change::new(Action::Update, Kind::FormulaLink, name).field("linked", linked, wanted);
         host.perform_change(change, Value::Bool(wanted), |host| host.run_unrecorded(&[command]))?;
         Ok(true)
     }

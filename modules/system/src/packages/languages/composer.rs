@@ -4,6 +4,7 @@ use host::overlay::creators::HostObject;
 use host::processes::command::split_words;
 use host::{Command, Host, Output};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -112,7 +113,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .working_dir
             .as_ref()
             .map_or_else(|| "global".to_string(), |dir| dir.display().to_string());
-        let change = Change::new(Action::Update, "composer project", dir).field(
+        let change = Change::new(Action::Update, Kind::ComposerProject, dir).field(
             "libraries",
             Value::Null,
             operations,

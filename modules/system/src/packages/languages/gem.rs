@@ -5,11 +5,12 @@ use host::processes::command::split_words;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
 
-const KIND: &str = "gem";
+const KIND: &str = Kind::Gem.name();
 
 choices! { pub enum State { Present = "present", Absent = "absent", Latest = "latest" } }
 
@@ -112,7 +113,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let command =
         if args.state == State::Absent { uninstall_command(args) } else { install_command(args) };
     let change =
-        Change::new(action, KIND, args.name.as_str()).field("version", versions_before, after);
+        Change::new(action, Kind::Gem, args.name.as_str()).field("version", versions_before, after);
     host.perform_change(change, Value::from(versions_after), |host| {
         host.run_unrecorded(&[command])
     })?;

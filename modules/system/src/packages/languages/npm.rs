@@ -6,6 +6,7 @@ use host::overlay::creators::HostObject;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
@@ -100,7 +101,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .as_ref()
             .map(|_| wanted.map_or_else(|| name.to_string(), |v| format!("{name}@{v}")))
     };
-    let mut change = Change::new(Action::Update, "npm", key.as_str());
+    let mut change = Change::new(Action::Update, Kind::Npm, key.as_str());
     let commands: Vec<Command> = match args.state {
         State::Absent => {
             if !existing.iter().any(|(_, v)| v.is_some()) {

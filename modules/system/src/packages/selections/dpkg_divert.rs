@@ -7,6 +7,7 @@ use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -99,7 +100,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (_, None) => Action::Delete,
         _ => Action::Update,
     };
-    let mut change = Change::new(action, "diversion", path.as_str());
+    let mut change = Change::new(action, Kind::Diversion, path.as_str());
     let field_value = |d: &Option<Diversion>, getter: fn(&Diversion) -> &String| {
         d.as_ref().map(|d| getter(d).clone())
     };

@@ -379,13 +379,14 @@ fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+    use host::ModuleRun;
 
     #[test]
     fn sources_are_restored() {
         let mut harness = contract::test_support::ModuleHarness::new();
         harness.write("a.list", "old\n");
         let files = [harness.path("a.list")];
-        harness.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         let before = read_source_files(&mut harness.host, &files).unwrap();
         harness.write("a.list", "new\n");
         harness.write("b.list", "new\n");
@@ -446,7 +447,7 @@ mod tests {
         assert!(harness.run(false, &MODULE, args("present")).result.is_err());
         harness.write("a.list", "deb none\ndeb http://x.example/a b c\n");
         let files = [harness.path("a.list")];
-        harness.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         remove_source(&mut harness.host, &Source::parse("deb none").unwrap(), &files).unwrap();
         assert_eq!(harness.read("a.list").as_deref(), Some("deb http://x.example/a b c\n"));
     }

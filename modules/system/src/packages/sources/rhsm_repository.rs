@@ -150,6 +150,7 @@ fn parse_repositories(text: &str) -> Vec<Repository> {
 mod tests {
     use super::*;
     use contract::test_support::ModuleHarness;
+    use host::ModuleRun;
     use serde_json::json;
 
     /// Sample output of `subscription-manager` 1.29.
@@ -174,7 +175,7 @@ mod tests {
             ),
         ] {
             let environment = harness.environment.clone();
-            harness.host.begin_module_run(false, environment);
+            harness.host.begin_module_run(ModuleRun::new(false, environment));
             let args = Value::from_json(&given);
             (MODULE.converge)(args.as_map().unwrap(), &mut harness.host).expect("a plan");
             let names: Vec<String> =

@@ -8,6 +8,7 @@ use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -158,7 +159,7 @@ fn run_launchctl(
     }
     if let Some(state @ (State::Restarted | State::Reloaded)) = args.state {
         // These states run their commands every time.
-        host.record_change(Change::new(Action::Run, "service", args.name.as_str()).field(
+        host.record_change(Change::new(Action::Run, Kind::Service, args.name.as_str()).field(
             "state",
             Value::Null,
             Value::str(state.word()),

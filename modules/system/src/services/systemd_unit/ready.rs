@@ -2,10 +2,9 @@
 
 use super::Args;
 use host::Host;
-use host::services::systemd::Scope;
-use host::unstable::{Probe, Readiness};
+use host::services::systemd::{Probe, Readiness, Scope};
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 
 /// Returns the check that the arguments describe, if any.
@@ -38,7 +37,7 @@ pub(super) fn require(
     match check.check() {
         Ok(()) => {}
         Err(_) if host.is_drift_check() => {
-            let change = Change::new(Action::Update, Kind::Unit.name(), name);
+            let change = Change::new(Action::Update, Kind::Unit, name);
             host.record_change(change.field("state", "not ready", "ready"));
         }
         Err(reason) => {

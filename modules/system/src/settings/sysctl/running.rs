@@ -6,10 +6,11 @@ use host::files::edit::lines::Lines;
 use host::{Command, Host};
 use indexmap::IndexMap;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
-const KIND: &str = "parameter";
+const KIND: &str = Kind::Parameter.name();
 
 /// The result of reading a parameter.
 enum Reading {
@@ -151,7 +152,9 @@ fn set(
 ) -> Result<(), ModuleError> {
     // Recorded here because `set_sysctl` cannot take an unknown previous value.
     if record {
-        host.record_change(Change::new(Action::Update, KIND, name).field("value", before, value));
+        host.record_change(
+            Change::new(Action::Update, Kind::Parameter, name).field("value", before, value),
+        );
     }
     let Some(output) = host.set_sysctl(name, "", value, false)? else { return Ok(()) };
     let stderr = output.require_success(&format!("cannot set {name}"))?.stderr_text();

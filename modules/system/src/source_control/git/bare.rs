@@ -4,6 +4,7 @@
 use super::Git;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -66,7 +67,7 @@ impl Git<'_> {
         }
         let lost = self.lost_bare_commits(host, &remote_refs, &existing_refs, &changed_refs)?;
         let mut change = self.add_url_change(
-            Change::new(Action::Update, "repository", self.display_path()),
+            Change::new(Action::Update, Kind::Repository, self.display_path()),
             url_changed,
             url.as_deref(),
         );

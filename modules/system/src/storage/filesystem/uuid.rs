@@ -3,10 +3,11 @@
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 
-const KIND: &str = "file system";
+const KIND: &str = Kind::FileSystem.name();
 const FIELD: &str = "uuid";
 
 /// Returns true for the keywords that make tune2fs or xfs_admin generate a new UUID.
@@ -56,7 +57,9 @@ pub(super) fn converge(
     }
     let command = set_uuid_command(device, fstype, wanted)?;
     if requests_new_uuid(wanted) || wanted == "restore" {
-        host.record_change(Change::new(Action::Update, KIND, device).field(FIELD, current, wanted));
+        host.record_change(
+            Change::new(Action::Update, Kind::FileSystem, device).field(FIELD, current, wanted),
+        );
         host.run_unrecorded(&[command])?;
         record_planned_uuid(device, None, host);
         return Ok(());

@@ -5,6 +5,7 @@ use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::Path;
@@ -60,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let state = |on: bool| if on { Value::str("in the pool") } else { Value::Null };
         let change = Change::new(
             if present { Action::Create } else { Action::Delete },
-            "gluster peer",
+            Kind::GlusterPeer,
             node.as_str(),
         );
         host.perform_change(

@@ -5,6 +5,7 @@ use contract::{arguments, module};
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 
@@ -83,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing = observe(name, host)?;
     if args.state == State::Absent {
         if let Some(volume) = existing {
-            let change = Change::new(Action::Delete, "gluster volume", name).field(
+            let change = Change::new(Action::Delete, Kind::GlusterVolume, name).field(
                 "state",
                 state_name(volume.started),
                 Value::Null,
@@ -204,7 +205,7 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
         ("redundancy", args.redundancies),
     ];
     let mut arguments: Vec<String> = vec!["volume".into(), "create".into(), name.into()];
-    let mut change = Change::new(Action::Create, "gluster volume", name).field(
+    let mut change = Change::new(Action::Create, Kind::GlusterVolume, name).field(
         "bricks",
         Value::Null,
         bricks.to_vec(),
@@ -256,7 +257,7 @@ fn add_bricks(
     }
     let mut all_bricks = existing.bricks.clone();
     all_bricks.extend(new.iter().map(|brick| brick.to_string()));
-    let change = Change::new(Action::Update, "gluster volume", name).field(
+    let change = Change::new(Action::Update, Kind::GlusterVolume, name).field(
         "bricks",
         existing.bricks.clone(),
         all_bricks.clone(),
@@ -285,7 +286,7 @@ fn add_bricks(
 /// Sets the volume options and the quota that differ from the task's.
 fn set_options(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let name = args.name.as_str();
-    let mut change = Change::new(Action::Update, "gluster volume", name);
+    let mut change = Change::new(Action::Update, Kind::GlusterVolume, name);
     let mut commands: Vec<Vec<String>> = Vec::new();
     for (option, value) in &args.options {
         let option = option.to_string();
@@ -393,7 +394,7 @@ fn start_or_stop(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), 
         return Ok(());
     }
     let name = args.name.as_str();
-    let change = Change::new(Action::Update, "gluster volume", name).field(
+    let change = Change::new(Action::Update, Kind::GlusterVolume, name).field(
         "state",
         state_name(existing.started),
         state_name(should_run),

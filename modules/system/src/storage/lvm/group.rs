@@ -10,6 +10,7 @@ use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
@@ -89,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             {
                 let name = format!("{}/{volume}", args.vg);
                 host.require_unmounted(&format!("/dev/{name}"))?;
-                host.record_change(Change::new(Action::Delete, "logical volume", name).field(
+                host.record_change(Change::new(Action::Delete, Kind::LogicalVolume, name).field(
                     "state",
                     "present",
                     Value::Null,
@@ -166,7 +167,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ),
     ] {
         if is_requested {
-            let change = Change::new(Action::Update, "volume group", args.vg.as_str()).field(
+            let change = Change::new(Action::Update, Kind::VolumeGroup, args.vg.as_str()).field(
                 "identity",
                 format!("that of its {subject}"),
                 "(new)",
@@ -198,7 +199,7 @@ fn check_devices<'a>(
         }
         let signatures = host.require_overwritable_device(device, args.force)?;
         if !signatures.is_empty() {
-            host.record_change(Change::new(Action::Update, "device", device.as_str()).field(
+            host.record_change(Change::new(Action::Update, Kind::Device, device.as_str()).field(
                 "holds",
                 describe_signatures(&signatures),
                 "a physical volume of LVM",

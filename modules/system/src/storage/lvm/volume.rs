@@ -449,6 +449,7 @@ impl Size {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use host::ModuleRun;
     use protocol::arguments::Arguments;
     use serde_json::json;
 
@@ -539,7 +540,7 @@ mod tests {
         harness.write("sdb", "");
         let (device, link) = (harness.path("sdb"), harness.path("pci-0000:00:10.0-scsi-0:0:1:0"));
         std::os::unix::fs::symlink(&device, &link).unwrap();
-        harness.host.begin_module_run(true, Vec::new());
+        harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         for ranges in ["", ":0-99", ":0-9:20+5"] {
             let names = [format!("{}{ranges}", link.display())];
             assert_eq!(

@@ -19,7 +19,7 @@ pub(crate) fn run() -> Result<bool, Failure> {
         runtime.block_on(async {
             let pipes = tokio::net::unix::pipe::OpenOptions::new();
             let (input, output) = (pipes.open_receiver(open(0))?, pipes.open_sender(open(1))?);
-            simulate_host(input, output, protocol::messages::VERSION.to_owned()).await
+            simulate_host(input, output, protocol::wire::VERSION.to_owned()).await
         })?;
     }
     Ok(true)

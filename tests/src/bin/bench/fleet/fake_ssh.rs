@@ -72,7 +72,7 @@ async fn serve_mux_client(mut client: UnixStream) -> io::Result<()> {
                     (pipe::Receiver::from_owned_fd(input)?, pipe::Sender::from_owned_fd(output)?);
                 output.write_all(STARTUP_OUTPUT.as_bytes()).await?;
                 // The session ends when the client disconnects.
-                let _ = simulate_host(input, output, protocol::messages::VERSION.to_owned()).await;
+                let _ = simulate_host(input, output, protocol::wire::VERSION.to_owned()).await;
                 return send_packet(&mut client, &[EXIT_MESSAGE, 0, 0]).await;
             }
             other => return Err(io::Error::other(format!("unknown mux message type {other:#x}"))),

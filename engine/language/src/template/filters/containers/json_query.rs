@@ -176,8 +176,7 @@ fn is_equal(a: &Value, b: &Value) -> bool {
 /// Converts an integer or float to `f64`. Returns `None` for anything else, including numeric
 /// strings and booleans.
 fn number_as_f64(value: &Value) -> Option<f64> {
-    let is_number =
-        matches!(value, Value::Int(_) | Value::Float(_)) || value.as_big_integer().is_some();
+    let is_number = matches!(value, Value::Int(_) | Value::Float(_) | Value::BigInt(_));
     is_number.then(|| to_float(value)).flatten()
 }
 

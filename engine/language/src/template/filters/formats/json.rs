@@ -132,7 +132,7 @@ impl JsonStyle {
             Value::Null => out.push_str("null"),
             Value::Bool(b) => out.push_str(if *b { "true" } else { "false" }),
             Value::Int(i) => out.push_str(&i.to_string()),
-            Value::Str(digits) if value.as_big_integer().is_some() => out.push_str(digits),
+            Value::BigInt(digits) => out.push_str(digits),
             Value::Float(f) if f.is_nan() => out.push_str("NaN"),
             Value::Float(f) if f.is_infinite() => {
                 out.push_str(if *f > 0.0 { "Infinity" } else { "-Infinity" })

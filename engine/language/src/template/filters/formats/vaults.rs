@@ -152,7 +152,7 @@ fn unvault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
         frame.engine().vault().record_secret(plaintext.clone());
     }
     taint::mark_secret();
-    Ok(Value::Str(plaintext))
+    Ok(Value::Str(plaintext.into()))
 }
 
 /// Returns the password and vault ID of a `vault` or `unvault` call. `vault_id_positions` are those
@@ -164,7 +164,7 @@ fn password_and_vault_id(
     let password = match call.required_data(0, "secret")? {
         Value::Str(password) => {
             Frame::current()
-                .inspect(|frame| frame.engine().vault().record_secret(password.clone()));
+                .inspect(|frame| frame.engine().vault().record_secret(password.to_arc()));
             password.as_bytes().to_vec()
         }
         other => {
@@ -178,5 +178,9 @@ fn password_and_vault_id(
         .text(vault_id_positions[0], "vault_id")?
         .or(call.text(vault_id_positions[1], "vaultid")?);
     let id = id.unwrap_or_else(|| DEFAULT_FILTER_VAULT_ID.into());
-    Ok(VaultPassword { id: if id.is_empty() { DEFAULT_ID.into() } else { id }, password })
+    Ok(VaultPassword {
+        id: if id.is_empty() { DEFAULT_ID.into() } else { id },
+        password,
+        source: None,
+    })
 }

@@ -179,7 +179,7 @@ fn home_dir(user: &str) -> Option<String> {
 
 /// Expands a leading `~` or `~user` to the home directory.
 pub(crate) fn expand_user(path: &str) -> String {
-    protocol::unstable::expand_home_with(path, home_dir).into_owned()
+    protocol::home::expand_home_with(path, home_dir).into_owned()
 }
 
 fn expand_variables(text: &str) -> String {

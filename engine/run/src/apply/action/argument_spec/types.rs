@@ -8,11 +8,11 @@ pub(crate) fn python_type_name(value: &Value) -> String {
     let tagged = match value.reveal() {
         Value::Null => return "<class 'NoneType'>".into(),
         Value::Bool(_) => return "<class 'bool'>".into(),
-        Value::Int(_) => "Int",
+        Value::Int(_) | Value::BigInt(_) => "Int",
         Value::Float(_) => "Float",
         Value::List(_) => "List",
         Value::Map(_) => "Dict",
-        Value::Str(_) | Value::Unknown(_) | Value::Secret(_) => "Str",
+        Value::Str(_) | Value::Temporal(_) | Value::Unknown(_) | Value::Secret(_) => "Str",
     };
     format!("<class 'ansible.module_utils._internal._datatag._AnsibleTagged{tagged}'>")
 }
@@ -23,7 +23,7 @@ pub(crate) fn convert(expected_type: &str, value: &Value) -> Result<Value, Strin
         |type_name: &str| format!("{} cannot be converted to {type_name}", python_type_name(value));
     match expected_type {
         "str" | "path" | "raw" => Ok(match (expected_type, value.reveal()) {
-            ("raw", _) | (_, Value::Null | Value::Str(_)) => value.clone(),
+            ("raw", _) | (_, Value::Null | Value::Str(_) | Value::Temporal(_)) => value.clone(),
             _ => Value::from(value.to_string()),
         }),
         "int" => to_int(value),
@@ -41,7 +41,7 @@ pub(crate) fn convert(expected_type: &str, value: &Value) -> Result<Value, Strin
         "bits" => check_size(value).ok_or_else(|| conversion_error("a Bit value")),
         "json" | "jsonarg" => match value.reveal() {
             Value::Str(_) => Ok(value.clone()),
-            Value::List(_) | Value::Map(_) => Ok(value.to_json().to_string().into()),
+            Value::List(_) | Value::Map(_) => Ok(value.to_json_text().into()),
             _ if expected_type == "jsonarg" => Ok(value.clone()),
             _ => Err(conversion_error("a json string")),
         },
@@ -60,7 +60,7 @@ fn invalid_boolean_message(value: &Value) -> String {
 /// message.
 fn to_int(value: &Value) -> Result<Value, String> {
     let converted = match value.reveal() {
-        Value::Int(_) => return Ok(value.clone()),
+        Value::Int(_) | Value::BigInt(_) => return Ok(value.clone()),
         Value::Bool(b) => Some(i64::from(*b)),
         Value::Float(f) if f.fract() == 0.0 => Some(*f as i64),
         Value::Str(text) => {
@@ -86,6 +86,7 @@ fn to_float(value: &Value) -> Option<Value> {
     match value.reveal() {
         Value::Float(_) => Some(value.clone()),
         Value::Int(i) => Some(Value::Float(*i as f64)),
+        Value::BigInt(digits) => digits.parse().ok().map(Value::Float),
         Value::Bool(b) => Some(Value::Float(f64::from(u8::from(*b)))),
         Value::Str(text) => text.trim().parse().ok().map(Value::Float),
         _ => None,
@@ -98,7 +99,9 @@ fn to_list(value: &Value) -> Option<Value> {
     match value.reveal() {
         Value::List(_) => Some(value.clone()),
         Value::Str(text) => Some(Value::list(text.split(',').map(|part| Value::str(part.trim())))),
-        Value::Int(_) | Value::Float(_) => Some(Value::list([Value::from(value.to_string())])),
+        Value::Int(_) | Value::BigInt(_) | Value::Float(_) => {
+            Some(Value::list([Value::from(value.to_string())]))
+        }
         _ => None,
     }
 }

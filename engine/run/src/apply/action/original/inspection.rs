@@ -7,10 +7,10 @@ use crate::apply::module::request::working_directory;
 use crate::apply::module::target::resolve_target;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use protocol::messages::{Response, Status};
 use protocol::value::Map;
-use protocol::wire::{Inspection, Mode, Operation, Permission, ProcessSettings, Request, Secrecy};
-use remote::unstable::run_request;
+use protocol::wire::{
+    Inspection, Mode, Operation, Permission, ProcessSettings, Request, Response, Secrecy, Status,
+};
 
 /// Fails if the task was prepared speculatively, and must be prepared again.
 pub(super) async fn wait_for_earlier_tasks(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<()> {
@@ -48,11 +48,11 @@ pub(super) async fn inspect(
         ..Request::for_module(ctx.run.new_request_id(), module, args, mode, Permission::ReadOnly)
     };
     let _permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;
-    match run_request(&ctx.run.remotes, &target.connection, target.user.as_ref(), request).await {
+    match ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), request).await {
         // An earlier task may create the user.
         Err(error) if is_plan && error.kind == Kind::NoUser => {
             Ok(Response { status: Status::Unknown(error.summary), ..Response::default() })
         }
-        completion => Ok(completion?.response),
+        response => response,
     }
 }

@@ -14,15 +14,13 @@ use contract::module::Module;
 use language::diagnostic::Result;
 use modules::registry;
 use playbook::library::originals::Original;
-use protocol::arguments::{find, reject_unknown};
+use protocol::arguments::{Support, find, reject_unknown};
 use protocol::change::{Action, Change};
-use protocol::messages::Status;
-use protocol::model::kind::{Kind, RECREATED_FIELD};
+use protocol::kind::{Kind, RECREATED_FIELD};
 use protocol::model::resource::naming::{Effect, NamedResource, Recreation, TaskArguments};
 use protocol::protection::{Destruction, removed_home};
-use protocol::unstable::Support;
 use protocol::value::{Map, Value};
-use protocol::wire::Inspection;
+use protocol::wire::{Inspection, Status};
 use std::collections::HashSet;
 
 /// Returns the task's result if the original must not run. If it may destroy something protected,
@@ -147,7 +145,7 @@ async fn predict(
 
 /// Reduces a destructive change to what rules need. Its details may not apply to the original.
 fn summarize_destruction(change: &Change) -> Option<Change> {
-    let summary = |action| Change::new(action, &change.kind, &*change.name);
+    let summary = |action| Change::new(action, change.kind.clone(), &*change.name);
     Some(match (Destruction::of_change(change)?, removed_home(change)) {
         (Destruction::Removal, Some(home)) => {
             summary(Action::Delete).field("home", home, Value::Null)

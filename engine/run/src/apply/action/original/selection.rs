@@ -8,9 +8,8 @@ use contract::module::Module;
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::lock;
 use playbook::library::originals::{BuiltinCall, Choice, Original, Reason};
-use protocol::messages::Status;
 use protocol::value::Map;
-use protocol::wire::Inspection;
+use protocol::wire::{Inspection, Status};
 
 #[derive(Default)]
 pub(crate) struct Selection {

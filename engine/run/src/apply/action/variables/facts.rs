@@ -9,7 +9,7 @@ use crate::apply::outcome::action_result::{ActionResult, FactOwner, result_from_
 use crate::apply::run::batch::instance::load_vars_files;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Result};
-use language::unstable::fact_value;
+use language::template::fact_value;
 use language::yaml::{Data, Node};
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};

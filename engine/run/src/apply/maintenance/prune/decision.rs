@@ -10,7 +10,7 @@ use host::ledger::Orphan;
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Kind};
 use language::locks::lock;
-use protocol::model::kind::Kind as ResourceKind;
+use protocol::kind::Kind as ResourceKind;
 use protocol::model::resource::ResourceId;
 
 /// The judgement of one host's removals.
@@ -65,7 +65,6 @@ fn limit_hint<'a>(verdicts: impl Iterator<Item = &'a Verdict> + Clone) -> String
 
 impl Run {
     /// Returns what this plan has decided, for the apply that follows it.
-    #[doc(hidden)]
     pub fn take_prune_decision(&self) -> PruneDecision {
         let mut decision = std::mem::take(&mut *lock(&self.pruning.decision));
         decision.outdated_checkout =
@@ -75,11 +74,8 @@ impl Run {
 
     /// Returns true if the run may ask a host to remove an orphan without further judgement.
     pub(super) fn is_approved(&self, host: &str, orphan: &Orphan) -> bool {
-        // A library caller passes a saved plan's removals without a decision.
-        let is_unlimited = self.options.prune.as_ref().is_some_and(|options| {
-            options.most == Some(usize::MAX)
-                || options.reviewed.is_some() && self.options.prune_decision.is_none()
-        });
+        let is_unlimited =
+            self.options.prune.as_ref().is_some_and(|options| options.most == Some(usize::MAX));
         !self.mode.is_apply()
             || is_unlimited
             || orphan.retention.is_some()

@@ -13,8 +13,7 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::options::PruneSettings;
 use crate::vars::HostScope;
 use futures::future::BoxFuture;
-use host::ledger::{Inspection, SkippedTasks};
-use host::unstable::covers_orphan;
+use host::ledger::{Inspection, SkippedTasks, covers_orphan};
 use indexmap::IndexMap;
 use language::diagnostic::{Diagnostic, Result};
 use language::files::checkout::repository_root;
@@ -106,7 +105,7 @@ impl Run {
     ) {
         let Some(destroy) = &self.options.destroy else { return };
         let (host, project) = (&record.host, self.options.project.as_deref());
-        if !part.summary.part.keeps_records && record.has_used(project, &part.user) {
+        if !part.summary.keeps_records && record.has_used(project, &part.user) {
             destroy.is_incomplete.store(true, Ordering::Relaxed);
             destroy.leftovers.add(host, format!("anything that tasks created as {} is kept: that user has no home directory for a ledger", part.user));
         }

@@ -11,7 +11,7 @@ use host::ledger::Orphan;
 use indexmap::{IndexMap, IndexSet};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
-use protocol::messages::PendingHandler;
+use protocol::wire::PendingHandler;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 

@@ -13,10 +13,9 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::records::skipped::DeclaredTasks;
 use crate::graph::{Step, StepKind};
 use futures::future::BoxFuture;
-use host::ledger::{Orphan, RunReport};
-use host::unstable::Stage;
+use host::ledger::{Orphan, RunReport, Stage};
 use language::locks::{lock, read};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::FilePartKind;
 use std::sync::Arc;
 
@@ -190,7 +189,7 @@ impl Outlook {
 impl Run {
     /// Makes plays remove their orphans, if the run prunes.
     pub(crate) fn enable_pruning_in_plays(&self) {
-        if self.options.prune.is_some() && !self.options.prunes_after_plays {
+        if self.options.prune.is_some() {
             self.pruning.in_play.get_or_init(|| prune_in_play);
         }
     }

@@ -1,9 +1,8 @@
 //! The limits on removals, which guard against a wrong inventory or playbook. Access has its own.
 
-use host::ledger::Orphan;
-use host::unstable::Tree;
+use host::ledger::{Orphan, Tree};
 use indexmap::IndexMap;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 

@@ -159,7 +159,7 @@ impl Run {
             .parts
             .iter()
             .filter(|part| record.is_other_operator(self.options.project.as_deref(), part));
-        let homes = operators.filter_map(|part| part.summary.part.home.clone());
+        let homes = operators.filter_map(|part| part.summary.home.clone());
         self.pruning.with_host(host, |state| state.operator_homes.extend(homes));
         self.take_over_renamed_host(host, &record.summaries().collect::<Vec<_>>());
         // A destroy on a clone must not depend on its original, and keeps what that has applied.

@@ -1,7 +1,7 @@
 //! Recognises the changes with which an undo may restore access that a run has revoked.
 
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::collections::HashSet;
 
 /// Parts of the paths of files in which each line grants access.
@@ -38,7 +38,7 @@ pub(in crate::apply::maintenance) fn is_access_file(path: &str) -> bool {
 pub(super) fn may_grant_access(change: &Change) -> bool {
     let path_contains_any = |parts: &[&str]| parts.iter().any(|part| change.name.contains(part));
     let is_removal = change.action == Action::Delete;
-    match Kind::of(&change.kind) {
+    match change.kind.get() {
         Kind::File | Kind::Link if path_contains_any(&GRANT_LIST_PATHS) => {
             !is_removal && may_add_lines(change)
         }
@@ -72,7 +72,7 @@ fn only_narrows_ufw_rules(change: &Change) -> bool {
 /// Returns true unless the change is known to add no new line to the file.
 fn may_add_lines(change: &Change) -> bool {
     let content = change.fields.iter().find(|field| field.name == "content");
-    let Some(content) = content else { return Kind::of(&change.kind) == Kind::Link };
+    let Some(content) = content else { return change.kind.get() == Kind::Link };
     let Some((before, after)) = content.before.as_str().zip(content.after.as_str()) else {
         return true;
     };
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn only_a_returning_key_grants_access() {
         let keys = |before: &str, after: &str| {
-            let change = Change::new(Action::Update, "file", "/root/.ssh/authorized_keys");
+            let change = Change::new(Action::Update, Kind::File, "/root/.ssh/authorized_keys");
             may_grant_access(&change.field("content", before, after))
         };
         assert!(keys("ann\n", "ann\nbob\n") && !keys("ann\nbob\n", "ann\n"));

@@ -4,9 +4,9 @@ use super::IMPLICIT_HOST;
 use crate::apply::maintenance::record::{Relation, UnreadPart};
 use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
-use host::ledger::Query;
-use host::ledger::undo::{LedgerRun, StoredRun, UndoHistory};
-use host::unstable::{Generation, RecordKeys, Rollout, UnrecordedRun};
+use host::ledger::journal::RecordKeys;
+use host::ledger::undo::{LedgerRun, Rollout, StoredRun, UndoHistory};
+use host::ledger::{Generation, Query, UnrecordedRun};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::read;
 use protocol::ledger::TaskOwner;
@@ -55,7 +55,7 @@ impl Run {
         let (mut users, mut clock_offset) = (Vec::new(), 0);
         for part in &record.parts {
             let mut history: UndoHistory = self.query_ledger(&part.login, &query).await?;
-            clock_offset = history.clock as i64 - host::unstable::clock() as i64;
+            clock_offset = history.clock as i64 - host::ledger::clock() as i64;
             history.recorded.retain(|run| !foreign_ids.contains(&run.id));
             // A killed run is not in the ledger.
             history.stored.retain(|run| {
@@ -68,7 +68,7 @@ impl Run {
         }
         let others = record.parts.iter().filter(|part| part.user != "root");
         let homes = others
-            .filter_map(|part| Some((part.user.clone(), part.summary.part.home.clone()?)))
+            .filter_map(|part| Some((part.user.clone(), part.summary.home.clone()?)))
             .collect();
         let has_no_runs =
             users.iter().all(|(_, user)| user.stored.is_empty() && user.recorded.is_empty());

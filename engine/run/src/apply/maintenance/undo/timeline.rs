@@ -5,7 +5,7 @@ use super::histories::HostHistory;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::records::undo::UndoTarget;
-use host::unstable::number_from_time;
+use host::ledger::number_from_time;
 use indexmap::IndexMap;
 use language::diagnostic::Diagnostic;
 use std::collections::{BTreeSet, HashMap};

@@ -8,7 +8,7 @@ use crate::apply::run::grouped_warnings::format_host_list;
 use crate::apply::run::records::undo::UndoScope;
 use crate::apply::task::statistics;
 use futures::future::join_all;
-use host::unstable::Wave;
+use host::ledger::undo::Wave;
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::Diagnostic;
 use plan::SerialBatch;

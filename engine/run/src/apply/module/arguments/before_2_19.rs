@@ -4,11 +4,11 @@
 
 use crate::apply::context::TaskContext;
 use crate::vars::HostScope;
+use language::core_version::{self, OLDER_VERSION_HINT, is_before_2_19};
 use language::diagnostic::Diagnostic;
+use language::python_literal;
 use language::source::SourceLocation;
 use language::template::{Binding, Scope};
-use language::unstable::core_version::{self, OLDER_VERSION_HINT, is_before_2_19};
-use language::unstable::python_literal;
 use language::yaml::Node;
 use playbook::Loop;
 use playbook::composed_templates::{

@@ -88,7 +88,7 @@ pub(crate) fn prepare(
             let message = format!("`{name}` has no argument `{key}`");
             return Err(argument_diagnostic(
                 ctx,
-                ArgumentError { argument: Some(key), message, hint, familiar: None },
+                ArgumentError { argument: Some(key), message, hint, ansible_message: None },
             ));
         }
     }
@@ -352,7 +352,7 @@ fn prepare_template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> 
         args.shift_remove("output_encoding").map(|v| v.reveal().to_string()).unwrap_or_default();
     let contents = ctx.run.remotes.contents();
     let blob = match rendered.reveal() {
-        Value::Str(text) if encoding.is_empty() => contents.store_text(text),
+        Value::Str(text) if encoding.is_empty() => contents.store_text(&text.to_arc()),
         other => contents.store(
             language::template::encode_string(&other.to_string(), &encoding)
                 .map_err(|e| e.at(&ctx.task.action.place))?,
@@ -392,8 +392,7 @@ fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map)
         PathLookup::Open(reason) => return Err(Box::new(Diagnostic::new(Kind::Unknown, reason))),
         _ => return Ok(()),
     };
-    planned::unstable::require_unaffected(&path)
-        .map_err(|reason| Diagnostic::new(Kind::Unknown, reason))?;
+    planned::require_unaffected(&path).map_err(|reason| Diagnostic::new(Kind::Unknown, reason))?;
     let text = ctx.run.templates.vault().read_source(&path)?;
     let definition = Value::str(text.text());
     args.shift_remove("src");
@@ -465,7 +464,7 @@ fn prepare_script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> R
     let argv = transport::split_args(&line).map_err(|e| e.at(&ctx.task.action.place))?;
     let Some(file) = argv.first() else {
         let error = Diagnostic::input("`script` needs a file").at(&ctx.task.action.place);
-        return Err(Box::new(error.with_ansible_message(modules::commands::script::NO_SCRIPT)));
+        return Err(Box::new(error.with_ansible_message(system::commands::script::NO_SCRIPT)));
     };
     let path = find_source_file(ctx, scope, "files", file)?;
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));

@@ -1,7 +1,7 @@
 //! Lists a controller directory for upload to hosts.
 
 use super::content::Uploader;
-use host::unstable::read_with_size;
+use host::files::read_with_size;
 use language::diagnostic::{Diagnostic, Result};
 use language::files::file_read_error;
 use protocol::listing::{Listing, ListingBuilder, ListingEntry, ListingEntryKind};
@@ -46,7 +46,7 @@ pub(super) fn listing(
     };
     walk.add_directory(directory, prefix)?;
     // The files' digests are inputs already, so this need only reveal an added file.
-    language::unstable::pinned::record_listing(directory, format!("{:?}", walk.listing.size()));
+    language::files::pinned::record_listing(directory, format!("{:?}", walk.listing.size()));
     Ok(walk.listing.finish())
 }
 

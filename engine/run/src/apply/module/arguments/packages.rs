@@ -1,7 +1,7 @@
 //! Distinguishes the packages that a task requests from those installed as dependencies.
 
 use protocol::change::{Action, Change, ResourcePattern};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
 
 /// Arguments that hold package names.
@@ -75,7 +75,7 @@ mod tests {
             (Value::map([("name", Value::str("httpd"))]), "curl libcurl nginx nginx-light"),
         ] {
             let mut changes: Vec<Change> = ["curl", "libcurl:amd64", "nginx", "nginx-light"]
-                .map(|name| Change::new(Action::Create, "package", name))
+                .map(|name| Change::new(Action::Create, Kind::Package, name))
                 .into();
             mark_dependencies(
                 &mut changes,

@@ -2,11 +2,11 @@
 
 use crate::apply::context::TaskContext;
 use crate::vars::HostScope;
-use language::diagnostic::{Diagnostic, Kind, Result};
+use language::diagnostic::{Cause, Diagnostic, Kind, Result};
 use language::files::planned::PathLookup;
 use language::files::{file_read_error, planned};
 use language::template::Scope;
-use protocol::unstable::expand_home;
+use protocol::home::expand_home;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
@@ -33,7 +33,7 @@ pub(crate) fn find_source_file(
         }
         PathLookup::There(path) => {
             if subdirectory != "templates" {
-                planned::unstable::require_unaffected(&path)
+                planned::require_unaffected(&path)
                     .map_err(|reason| Diagnostic::new(Kind::Unknown, reason))?;
             }
             Some(path)
@@ -53,7 +53,8 @@ pub(crate) fn find_source_file(
             error = error.hint("if the file is on the host, set `remote_src: true`");
         }
         let remote_src_hint = "If you are using a module and expect the file to exist on the remote, see the remote_src option";
-        error.said = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote_src_hint}"));
+        error.cause = Some(Cause::MissingFile);
+error.ansible_message = Some(format!("Could not find or access '{name}' on the Ansible Controller.\n{remote_src_hint}"));
         Box::new(error)
     })
 }
@@ -69,8 +70,7 @@ impl FileMetadata {
     pub(super) fn of(path: &Path) -> Result<FileMetadata> {
         match std::fs::metadata(path) {
             Ok(metadata) => Ok(FileMetadata {
-                mode: planned::unstable::mode(path)
-                    .unwrap_or(metadata.permissions().mode() & 0o7777),
+                mode: planned::mode(path).unwrap_or(metadata.permissions().mode() & 0o7777),
                 uid: metadata.uid(),
                 mtime: metadata.mtime(),
             }),
@@ -80,7 +80,7 @@ impl FileMetadata {
                     .duration_since(std::time::UNIX_EPOCH)
                     .map_or(0, |d| d.as_secs());
                 Ok(FileMetadata {
-                    mode: planned::unstable::mode(path).unwrap_or(0o644),
+                    mode: planned::mode(path).unwrap_or(0o644),
                     uid: rustix::process::geteuid().as_raw(),
                     mtime: now.cast_signed(),
                 })

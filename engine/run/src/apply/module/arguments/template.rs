@@ -42,7 +42,7 @@ fn template_scope(
         );
     }
     let metadata = FileMetadata::of(path)?;
-    locals.insert("template_uid".into(), language::unstable::user_name(metadata.uid).into());
+    locals.insert("template_uid".into(), language::template::user_name(metadata.uid).into());
     locals.insert("template_mtime".into(), metadata.mtime.into());
     locals.insert(
         "template_host".into(),

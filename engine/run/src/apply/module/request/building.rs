@@ -8,13 +8,12 @@ use crate::apply::module::python_choice::python_candidates;
 use crate::apply::module::throttle::throttle_limit;
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::records::ledger::stable_task_id;
-use host::unstable::Precondition;
+use host::ledger::Precondition;
 use language::diagnostic::Result;
-use protocol::messages::JournalStep;
 use protocol::value::Map;
 use protocol::wire::{
-    Encoded, LockoutProtection, Mode, Notifications, Permission, ProcessSettings, Recording,
-    Request, Secrecy, Secrets,
+    Encoded, JournalStep, LockoutProtection, Mode, Notifications, Operation, Permission,
+    ProcessSettings, Recording, Request, Secrecy, Secrets,
 };
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -40,7 +39,7 @@ impl ModuleCall<'_> {
         display: &ContentDisplay,
         step: Option<Box<JournalStep>>,
     ) -> Result<Box<Request>> {
-        let ModuleCall { ctx, scope, target, module, traits } = *self;
+        let ModuleCall { ctx, scope, target, module, traits, .. } = *self;
         let (mode, is_live) = (decisions.mode, decisions.mode.is_live());
         let source = (record.as_ref())
             .map(|record| Encoded::new(&ctx.task_source(scope, &record.host, &args, &environment)));
@@ -102,9 +101,10 @@ impl ModuleCall<'_> {
                 .then(|| Encoded::new(&Precondition::ServiceIsRunning)),
             is_result_unused: ctx.task.register.is_none()
                 && !ctx.task.reads_own_results
-                && !ctx.run.observer.is_curious(),
+                && !ctx.run.observer.needs_return_values(),
             targets,
             step,
+            operation: self.job.cloned().map_or(Operation::RunModule, Operation::StartJob),
             ..Request::for_module(ctx.run.new_request_id(), module, args, mode, permission)
         });
         if let Some(machine) = decisions.recording_host

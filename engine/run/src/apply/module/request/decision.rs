@@ -4,19 +4,16 @@
 use super::ModuleCall;
 use crate::apply::context::calls;
 use crate::apply::module::check_mode::{is_only_checked, may_change_host};
-use crate::apply::module::controller_files;
 use crate::apply::module::environment::{EnvironmentVariables, render_environment};
-use crate::apply::module::{ContentDisplay, http, journal, revert_after};
+use crate::apply::module::{ContentDisplay, controller_files, http, journal, revert_after};
 use crate::apply::run::redaction::Redactor;
 use contract::module::{Effects, Module};
-use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::Result;
 use language::yaml::Data;
 use protocol::change::ResourcePattern;
 use protocol::ledger::TaskMetadata;
-use protocol::messages::RollbackTimer;
 use protocol::value::{Map, Value};
-use protocol::wire::{Mode, Planning};
+use protocol::wire::{Mode, Planning, RollbackTimer};
 use std::sync::Arc;
 
 /// The decisions that are still needed when the response arrives.
@@ -87,7 +84,7 @@ impl<'a> ModuleCall<'a> {
         args: &Map,
         display: &ContentDisplay,
     ) -> Result<(Decisions<'a>, Settings)> {
-        let ModuleCall { ctx, scope, target, module, traits } = *self;
+        let ModuleCall { ctx, scope, target, module, traits, .. } = *self;
         let timeout_seconds = ctx.timeout(scope)?.map_or(0, |limit| limit.as_secs());
         // An external module's arguments determine whether it may change anything, so no target
         // selects it.
@@ -135,8 +132,7 @@ impl<'a> ModuleCall<'a> {
             // Targets and `revert_after` need the individual paths.
             summarises_trees: matches!(mode, Mode::Plan { .. })
                 && targets.is_none()
-                && rollback_timer.is_none()
-                && !ctx.run.options.lists_as_released,
+                && rollback_timer.is_none(),
         };
         let reach = Reach {
             host: !modules::registry::is_read_only(module) || http::saves_response(module, args),
@@ -203,7 +199,7 @@ impl<'a> ModuleCall<'a> {
             || self.traits.declares_nothing
         {
             Declaration::Nothing
-        } else if has_record && self.module != ASYNC_WRAPPER_MODULE {
+        } else if has_record && self.job.is_none_or(|job| job.is_awaited) {
             Declaration::Recorded
         } else {
             Declaration::Unrecorded

@@ -7,11 +7,9 @@ use crate::apply::context::review::Attempt;
 use crate::apply::module::target::changed_delegate;
 use crate::apply::module::{external, rules};
 use crate::apply::run::review::Reviewer;
-use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::{Diagnostic, Result};
-use protocol::messages::{Response, Status};
-use protocol::value::{Map, Value};
-use protocol::wire::{Permission, Request};
+use protocol::value::Map;
+use protocol::wire::{Permission, Request, Response, Status};
 
 /// What a request's changes must pass.
 pub(super) enum Gate<'a> {
@@ -44,14 +42,6 @@ impl<'a> ModuleCall<'a> {
         let mut reviewer = ctx.reviewer(scope)?;
         reviewer.redactors.insert(0, decisions.redactor.clone());
         reviewer.delegate = changed_delegate(ctx, scope);
-        let (module, args) = match args
-            .get("module")
-            .and_then(Value::as_str)
-            .zip(args.get("args").and_then(Value::as_map))
-        {
-            Some(job) if module == ASYNC_WRAPPER_MODULE => job,
-            _ => (module, args),
-        };
         // An external module is approved as a whole. If the plan does not list it, the agent first
         // runs it in check mode.
         let is_listed = |call| {

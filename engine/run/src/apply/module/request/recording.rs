@@ -10,12 +10,10 @@ use crate::apply::run::recheck::WatchedCall;
 use crate::apply::run::records::journal::StepReservation;
 use crate::apply::run::records::undo::CHANGED_PASSWORD_REASON;
 use crate::vars::prediction::{Restriction, mark_result_as_predicted};
-use host::processes::background::ASYNC_WRAPPER_MODULE;
 use language::diagnostic::{Kind, Result};
 use protocol::change::{Action, Change};
-use protocol::messages::{Response, Status};
 use protocol::value::Value;
-use protocol::wire::{Completion, Request};
+use protocol::wire::{Request, Response, Status};
 
 impl ModuleCall<'_> {
     /// Returns what the apply needs to recheck a planned request, if it will.
@@ -46,10 +44,10 @@ impl ModuleCall<'_> {
     pub(super) async fn record_baseline(
         &self,
         call: Option<Box<WatchedCall>>,
-        completion: &mut Completion,
+        response: &mut Response,
     ) {
-        if let Some((call, baseline)) = call.zip(completion.present_changes.take())
-            && matches!(completion.response.status, Status::Done | Status::Skipped)
+        if let Some((call, baseline)) = call.zip(response.present_changes.take())
+            && matches!(response.status, Status::Done | Status::Skipped)
         {
             Box::pin(self.ctx.run.watch_call(WatchedCall { baseline, ..*call })).await;
         }
@@ -60,14 +58,14 @@ impl ModuleCall<'_> {
         &self,
         decisions: &Decisions<'_>,
         mut step: StepReservation<'_>,
-        result: &Result<Completion>,
+        result: &Result<Response>,
     ) {
         let ModuleCall { ctx, target, module, .. } = *self;
         let has_failed = match result {
             // The request was sent too early and will be sent again, so it keeps its step's number.
-            Ok(Completion { response: Response { status: Status::Refused, .. }, .. }) => false,
+            Ok(Response { status: Status::Refused, .. }) => false,
             Err(error) if error.kind == Kind::Unknown => false,
-            Ok(Completion { response, .. }) => {
+            Ok(response) => {
                 if let Some(step) = step.take() {
                     ctx.run.records.journal.record_response(step, target, module, response);
                 }
@@ -79,7 +77,7 @@ impl ModuleCall<'_> {
                 true
             }
         };
-        let may_be_lost = result.as_ref().is_ok_and(|completion| completion.is_unjournalled);
+        let may_be_lost = result.as_ref().is_ok_and(|response| response.is_unjournalled);
         // The delegate may be the same machine. Its ledger then contains the task although the host's
         // own agent did not run it.
         let is_delegated = target.connection.host != ctx.host;
@@ -95,24 +93,23 @@ impl ModuleCall<'_> {
     }
 
     /// Records what the module did or would do, and returns its response without secrets.
-    pub(super) async fn record_completion(
+    pub(super) async fn record_response(
         &self,
         decisions: &Decisions<'_>,
         writes: Option<PossibleWrites>,
-        mut completion: Completion,
+        mut response: Response,
     ) -> Response {
         let ModuleCall { ctx, scope, target, .. } = *self;
-        if completion.has_observed_write && !ctx.run.options.lists_as_released {
+        if response.has_observed_write {
             calls::mark_as_writing();
         }
-        rules::record_protection_refusal(ctx, &completion.response);
+        rules::record_protection_refusal(ctx, &response);
         if decisions.mode.is_live() {
             ctx.run.check_checkout_early(ctx.host).await;
         } else {
-            self.record_prediction(decisions, &mut completion);
+            self.record_prediction(decisions, &mut response);
         }
-        let Completion { mut response, undo_failure, .. } = completion;
-        ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, undo_failure);
+        ctx.run.check_undo_data(ctx.host, &ctx.task_info.name, response.undo_failure.take());
         if decisions.mode.is_live() {
             self.record_live_changes(decisions, &mut response);
         }
@@ -126,7 +123,7 @@ impl ModuleCall<'_> {
                 .await;
         }
         // The task changed login access, which the lockout guard must verify.
-        if response.access {
+        if response.affects_access {
             ctx.run.access_changes.record(&target.connection, target.user.as_ref());
         }
         record_private_content(&mut response.returns);
@@ -139,18 +136,18 @@ impl ModuleCall<'_> {
     }
 
     /// Records what later tasks of a plan must know about a simulated call.
-    fn record_prediction(&self, decisions: &Decisions<'_>, completion: &mut Completion) {
+    fn record_prediction(&self, decisions: &Decisions<'_>, response: &mut Response) {
         let ModuleCall { ctx, scope, module, .. } = *self;
         if ctx.run.mode.is_plan() && !decisions.planning.is_only_checked {
-            let removals = std::mem::take(&mut completion.idle_removals);
+            let removals = std::mem::take(&mut response.idle_removals);
             possible_removals::list(ctx, scope, &decisions.redactor, removals);
         }
         if ctx.run.mode.predicts_apply() {
-            mark_result_as_predicted(restriction_for_result(module, completion));
+            mark_result_as_predicted(restriction_for_result(module, response));
         }
         if decisions.planning.observes && self.runs_process() {
             // A plan lists its warnings apart from the tasks.
-            let (name, warnings) = (&ctx.task_info.name, &mut completion.response.warnings);
+            let (name, warnings) = (&ctx.task_info.name, &mut response.warnings);
             warnings.iter_mut().for_each(|text| *text = format!("{name}: {text}"));
         }
     }
@@ -175,7 +172,7 @@ impl ModuleCall<'_> {
             run.record_irreversible(ctx.host, task, CHANGED_PASSWORD_REASON);
             run.records.has_changed_password.store(true, std::sync::atomic::Ordering::Relaxed);
         }
-        if self.module == ASYNC_WRAPPER_MODULE {
+        if self.job.is_some_and(|job| !job.is_awaited) {
             run.record_irreversible(ctx.host, task, "background tasks are not undone");
         } else if decisions.recording_host.is_none() && has_changed {
             let reason = "delegated tasks are not undone on hosts outside the inventory";
@@ -190,13 +187,13 @@ impl ModuleCall<'_> {
 
 /// Returns the restriction for the tasks that depend on a simulated module's result, which check mode
 /// may not share.
-fn restriction_for_result(module: &str, completion: &Completion) -> Restriction {
+fn restriction_for_result(module: &str, response: &Response) -> Restriction {
     let traits = modules::registry::traits(module);
     // Check mode skips commands, so they neither have output nor report a change.
-    let is_command = traits.only_runs_program && !completion.response.changes.is_empty();
-    if is_command || completion.uses_planned_state && only_reads_own_host(module) {
+    let is_command = traits.only_runs_program && !response.changes.is_empty();
+    if is_command || response.uses_planned_state && only_reads_own_host(module) {
         Restriction::NoExecution
-    } else if completion.uses_planned_state || traits.sends_http_request {
+    } else if response.uses_planned_state || traits.sends_http_request {
         // On a new host, most tasks build on earlier ones, and check mode reports them as changed too.
         Restriction::NoChanges
     } else {
@@ -214,9 +211,9 @@ fn mark_as_made_by_plan(change: &mut Change) {
 
 /// Returns true if a change replaces a password in a server, of which no undo data is kept.
 fn replaces_unrestorable_password(change: &protocol::change::Change) -> bool {
-    let kind = protocol::model::kind::Kind::of(&change.kind);
+    let kind = change.kind.get();
     change.action == Action::Update
-        && kind != protocol::model::kind::Kind::User
+        && kind != protocol::kind::Kind::User
         && !kind.is_path()
         && change.fields.iter().any(|field| field.name.contains("password"))
 }

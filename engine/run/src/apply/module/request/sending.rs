@@ -9,8 +9,7 @@ use crate::apply::run::connection_options::Target;
 use crate::apply::run::package_tasks::can_batch_packages;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use protocol::messages::Status;
-use protocol::wire::{Completion, Permission, Request};
+use protocol::wire::{Permission, Request, Response, Status};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 impl ModuleCall<'_> {
@@ -60,7 +59,7 @@ impl ModuleCall<'_> {
     }
 
     /// Sends the request, and meanwhile answers the agent's questions about unlisted changes.
-    pub(super) async fn send(&self, gate: &Gate<'_>, request: Box<Request>) -> Result<Completion> {
+    pub(super) async fn send(&self, gate: &Gate<'_>, request: Box<Request>) -> Result<Response> {
         let ModuleCall { ctx, scope, target, .. } = *self;
         let Gate::Review(reviewer) = gate else {
             return send_in_order(ctx, scope, target, request).await;
@@ -88,7 +87,7 @@ async fn send_in_order(
     scope: &HostScope,
     target: &Target,
     mut request: Box<Request>,
-) -> Result<Completion> {
+) -> Result<Response> {
     if let Some(guard) = request.lockout.rollback_timer.clone().filter(|_| request.is_live()) {
         if !ctx.start().await {
             return Err(too_early_error());
@@ -133,7 +132,7 @@ async fn send_in_order(
     tracing::debug!(host = ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
     let sent_request = match guarded {
-        Ok(()) => remote::unstable::send_request(remotes, &target.connection, user, request).await,
+        Ok(()) => remotes.send_request(&target.connection, user, request).await,
         Err(error) => Err(error),
     };
     if let Ok(sent_request) = &sent_request {
@@ -152,9 +151,7 @@ async fn send_in_order(
         drop(permit);
         probe
             .into_iter()
-            .filter(|_| {
-                !response.as_ref().is_ok_and(|done| matches!(done.response.status, Status::Refused))
-            })
+            .filter(|_| !response.as_ref().is_ok_and(|done| matches!(done.status, Status::Refused)))
             .for_each(Probe::mark_accepted);
         response
     };
@@ -162,7 +159,7 @@ async fn send_in_order(
     if !has_started {
         return Err(too_early_error());
     }
-    match response.as_ref().map(|completion| &completion.response.status) {
+    match response.as_ref().map(|response| &response.status) {
         Ok(Status::Refused) if !is_forbidden => ctx.set_refused(),
         Ok(Status::Failed(_)) | Err(_) => {
             tracing::debug!(host = ctx.host, task = %ctx.task.place, "the request failed; rolling back later speculative tasks");
@@ -170,7 +167,7 @@ async fn send_in_order(
         }
         Ok(_) => {}
     }
-    let is_unchanged = matches!(&response, Ok(Completion { response, .. }) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));
+    let is_unchanged = matches!(&response, Ok(response) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));
     if ctx.run.mode.is_apply() && is_live && !is_probe && !is_unchanged {
         ctx.slot.record_change();
     }

@@ -6,7 +6,7 @@ use crate::declarations::{BECOME_USER, Category};
 use language::confinement::IdentityBuilder;
 use language::printable::truncated_value;
 use protocol::change::Action;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::Part;
 use protocol::model::resource::naming::{Effect, NamedResource, Recreation, Source, TaskArguments};
 use protocol::model::text::Text;

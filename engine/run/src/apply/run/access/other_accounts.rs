@@ -10,7 +10,6 @@ use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use host::ledger::{DeclaredAccounts, Query};
 use protocol::wire::{Mode, Permission, Request};
-use remote::unstable::run_request;
 use transport::{Become, Connection};
 
 /// Each refused attempt counts towards limits such as fail2ban's five.
@@ -114,7 +113,7 @@ impl Run {
         let args = [("_raw_params".into(), LIST_ACCOUNTS.into())].into_iter().collect();
         let request =
             Request::for_module(self.new_request_id(), "shell", args, Mode::Apply, Permission::Any);
-        let response = run_request(&self.remotes, connection, user, request).await?.response;
+        let response = self.remotes.run_request(connection, user, request).await?;
         Ok(response.returns.get("stdout").map(|text| text.reveal().to_string()).unwrap_or_default())
     }
 

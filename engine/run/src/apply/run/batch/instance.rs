@@ -9,7 +9,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;
 use language::files::planned::PathLookup;
 use language::locks::write;
-use language::unstable::offline::{self, Cause, CauseKind};
+use language::offline::{self, Cause, CauseKind};
 use language::yaml::Node;
 use playbook::Vars;
 use std::path::Path;

@@ -10,8 +10,7 @@ use crate::apply::run::uncleared_handlers::discard_hint;
 use crate::graph::{Step, StepKind};
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
-use protocol::messages::PendingHandler;
-use protocol::wire::Notification;
+use protocol::wire::{Notification, PendingHandler};
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::Ordering;
 

@@ -67,7 +67,7 @@ pub(crate) fn resolve_vars_prompt(
         match value {
             // As in Ansible, an answer may be a template unless the prompt is marked `unsafe`.
             Value::Str(text) if is_template && !is_private => {
-                templates.push((name, Node::new(prompt.place().clone(), Data::Str(text))))
+                templates.push((name, Node::new(prompt.place().clone(), Data::Str(text.to_arc()))))
             }
             value => {
                 data.insert(Value::str(name), if is_private { value.into_secret() } else { value });

@@ -2,8 +2,7 @@
 
 mod rewritten;
 
-use host::ledger::Commit;
-use host::unstable::CommitContent;
+use host::ledger::{Commit, CommitContent};
 use language::files::{inputs, project};
 use language::locks::lock;
 use std::collections::HashMap;

@@ -6,8 +6,7 @@ use super::source::HOST_LIST;
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::connection_variable;
 use crate::vars::HostScope;
-use host::ledger::{Query, Summary};
-use host::unstable::{InventoryId, PartSummary};
+use host::ledger::{InventoryId, PartSummary, Query};
 use indexmap::IndexSet;
 use language::diagnostic::Diagnostic;
 use language::locks::{lock, read};
@@ -88,12 +87,12 @@ impl Run {
     /// Returns the parts of the record that the running agents keep.
     pub(super) async fn running_parts(&self, host: &str) -> Vec<PartSummary> {
         let mut parts = Vec::new();
-        for pending in self.query_running_agents(host, &Query::Summary(host.to_owned())).await {
+        for pending in self.query_running_agents(host, &Query::Summary).await {
             // A ledger that cannot be read is reported when the run is recorded.
             if let Ok(summary) =
-                pending.wait().await.and_then(|answer| parse_answer::<Summary>(host, &answer))
+                pending.wait().await.and_then(|answer| parse_answer::<PartSummary>(host, &answer))
             {
-                parts.push(summary.part);
+                parts.push(summary);
             }
         }
         parts

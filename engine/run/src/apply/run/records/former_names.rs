@@ -8,16 +8,15 @@ use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use futures::future::BoxFuture;
-use host::ledger::{Commit, Inspection, Orphan, Query, RunReport};
-use host::unstable::Generation;
+use host::ledger::{Commit, Generation, Inspection, Orphan, Query, RunReport};
 use indexmap::IndexSet;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use plan::UndeclaredResources;
 use protocol::hash_map::HashMap;
 use protocol::ledger::{OwnerOverlap, TaskOwner};
-use protocol::wire::Completion;
-use remote::unstable::{SentRequest, last_runs, take_task_owners};
+use protocol::wire::Response;
+use remote::SentRequest;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Mutex;
 
@@ -143,7 +142,7 @@ impl Run {
         if !self.commit.is_in_repository() || !lock(&state.checked_hosts).insert(host.to_owned()) {
             return;
         }
-        for runs in last_runs(&self.remotes, host).await {
+        for runs in self.remotes.last_runs(host).await {
             // The end of the run compares them again.
             let runs: Vec<Generation> = runs.decode().unwrap_or_default();
             let own = runs.iter().find(|run| {
@@ -192,7 +191,7 @@ impl Run {
     /// A former name is the name that the host or project had in a ledger before it was renamed. A
     /// run is complete if all of the project's tasks for the host ran.
     async fn inspect_host_ledgers(&self, host: &str) -> Option<Vec<SentRequest>> {
-        let owners = take_task_owners(&self.remotes, host).await;
+        let owners = self.remotes.take_task_owners(host).await;
         if let Some(owners) = &owners {
             self.query_former_inventories(host, &owners.inventories).await;
             if owners
@@ -312,7 +311,7 @@ impl Run {
                         .wait()
                         .await
                         .iter()
-                        .flat_map(Completion::ledger_answer::<Vec<usize>>)
+                        .flat_map(Response::ledger_answer::<Vec<usize>>)
                         .flatten(),
                 );
             }

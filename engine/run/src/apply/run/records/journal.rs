@@ -5,11 +5,12 @@
 use super::queries::has_separate_state;
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
+use host::ledger::{PartSummary, Query};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
-use protocol::messages::{JournalStep, Response, Status};
+use protocol::wire::{JournalStep, Response, Status};
 use remote::ResumedRun;
 use std::sync::{Mutex, OnceLock};
 use transport::{Become, Connection};
@@ -151,8 +152,9 @@ impl Journal {
         let failed = matches!(response.status, Status::Failed(_));
         self.with_host(&step.host.clone(), |journal| {
             journal.is_past_resume_point |=
-                !response.earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
-            journal.was_reached |= response.earlier.is_some();
+                !response.interrupted_state.is_some_and(|earlier| earlier.finished)
+                    && !is_read_only;
+            journal.was_reached |= response.interrupted_state.is_some();
             journal.finished_steps.push(FinishedStep {
                 connection: target.connection.clone(),
                 user: target.user.clone(),
@@ -289,10 +291,12 @@ impl Run {
         {
             return Ok(Vec::new());
         }
-        let _permit = self.limits.forks.acquire().await;
-        if !self.remotes.ledger(&connection, None).await?.roots {
+        let own: PartSummary =
+            self.query_ledger(&(connection.clone(), None), &Query::Summary).await?;
+        if !own.root_has_records {
             return Ok(Vec::new());
         }
+        let _permit = self.limits.forks.acquire().await;
         let (_, root) = self.login_as(&connection, "root")?;
         self.remotes.interrupted_runs(&connection, root.as_ref(), project).await
     }

@@ -1,7 +1,7 @@
 //! The keys with which hosts encrypt a run's journal and undo data.
 
 use crate::apply::run::Run;
-use host::unstable::RecordKeys;
+use host::ledger::journal::RecordKeys;
 use language::locks::lock;
 use protocol::hash_map::HashMap;
 use std::sync::Mutex;

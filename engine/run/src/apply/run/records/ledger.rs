@@ -11,7 +11,7 @@ use language::diagnostic::{Diagnostic, Kind};
 use plan::event::Counts;
 use protocol::ledger;
 use protocol::ledger::HostRun;
-use protocol::messages::{AppliedPlanRecord, RunIdentity};
+use protocol::wire::{AppliedPlanRecord, RunIdentity};
 use remote::LockingRun;
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
@@ -44,7 +44,7 @@ pub(crate) struct RunStart {
 impl RunStart {
     /// Creates the ID and start time for a run that starts now.
     pub(crate) fn now() -> RunStart {
-        let started_at = plan::saved::now();
+        let started_at = plan::document::now();
         // An apply and its undo may start in the same process and second.
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let offset = COUNT.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x1001);
@@ -124,7 +124,7 @@ impl Run {
             self.options.project.clone().filter(|_| self.mode.is_apply()).map(|project| {
                 LockingRun {
                     claim: self.run_identity(project),
-                    patience: self.options.lock_timeout,
+                    lock_timeout: self.options.lock_timeout,
                     tell: Arc::new(move |warning| emit_warning(&*observer, warning)),
                 }
             });
@@ -298,7 +298,7 @@ impl Run {
         let project = self.options.project.clone()?;
         let (RunStart { id, began, .. }, clone) =
             (&self.records.started, self.options.clone_id.clone());
-        let (id, began, ended) = (id.clone(), began.clone(), plan::saved::now());
+        let (id, began, ended) = (id.clone(), began.clone(), plan::document::now());
         Some(ledger::Run {
             id,
             project,

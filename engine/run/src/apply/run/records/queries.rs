@@ -3,16 +3,14 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
-use host::ledger::{Inspection, Query, RunReport};
-use host::unstable::ledger_query;
+use host::ledger::{Inspection, Query, RunReport, ledger_query};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::change::{Action, Change};
 use protocol::hash_map::{HashMap, IndexMap};
-use protocol::messages::PendingHandler;
-use protocol::wire::{Completion, Mode, Operation, Permission, Request};
-use remote::unstable::{SentRequest, run_request, send_to_running_agents};
+use protocol::wire::{Mode, Operation, PendingHandler, Permission, Request, Response};
+use remote::SentRequest;
 use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
@@ -180,8 +178,8 @@ pub(crate) fn has_separate_state(connection: &Connection) -> bool {
 }
 
 /// Extracts the answer to a query from a host's response.
-pub(crate) fn parse_answer<T: DeserializeOwned>(host: &str, completion: &Completion) -> Result<T> {
-    completion.ledger_answer().map_err(|reason| remote::unreadable_ledger_error(host, &reason))
+pub(crate) fn parse_answer<T: DeserializeOwned>(host: &str, response: &Response) -> Result<T> {
+    response.ledger_answer().map_err(|reason| remote::unreadable_ledger_error(host, &reason))
 }
 
 /// Waits for the inspections of one host, one for each agent. A ledger that cannot be read is
@@ -270,18 +268,15 @@ impl Run {
             // The directories above the project do not make a file private.
             request.process.directory = std::env::current_dir().ok();
         }
-        let response = run_request(&self.remotes, connection, user.as_ref(), request).await?;
+        let response = self.remotes.run_request(connection, user.as_ref(), request).await?;
         parse_answer(&connection.host, &response)
     }
 
     /// Sends a query to every running agent of a host, without waiting for the answers.
     pub(crate) async fn query_running_agents(&self, host: &str, query: &Query) -> Vec<SentRequest> {
-        send_to_running_agents(
-            &self.remotes,
-            host,
-            &self.ledger_request(query, Permission::ReadOnly),
-        )
-        .await
+        self.remotes
+            .send_to_running_agents(host, &self.ledger_request(query, Permission::ReadOnly))
+            .await
     }
 
     /// Returns the login for the ledger of a `become` user of earlier tasks.

@@ -3,8 +3,7 @@
 use super::commit::was_ever_tracked;
 use super::source::HOST_LIST;
 use crate::apply::run::Run;
-use host::ledger::Inspection;
-use host::unstable::{Generation, PartSummary, RunOutcome};
+use host::ledger::{Generation, Inspection, PartSummary, RunOutcome};
 use language::diagnostic::Diagnostic;
 use language::files::project::Project;
 use language::locks::{lock, read};

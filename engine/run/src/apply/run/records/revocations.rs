@@ -5,13 +5,11 @@ use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use futures::FutureExt;
-use host::ledger::{Query, RunReport};
-use host::unstable::{Precondition, RevokedAccess};
+use host::ledger::{Precondition, Query, RevokedAccess, RunReport};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::wire::{Encoded, Permission, Request};
-use remote::unstable::run_request;
 use std::collections::HashMap;
 use std::sync::Mutex;
 
@@ -87,7 +85,7 @@ impl Run {
         *report.scope = self.scope_on(host);
         let request = self.ledger_request(&Query::Revoked(report), Permission::ReadOnly);
         let answer =
-            run_request(&self.remotes, &target.connection, target.user.as_ref(), request).await?;
+            self.remotes.run_request(&target.connection, target.user.as_ref(), request).await?;
         self.check_checkout_early(host).await;
         // A ledger that cannot be read is reported when the run is recorded.
         let mut revoked: Vec<RevokedAccess> = parse_answer(host, &answer).unwrap_or_default();

@@ -3,8 +3,7 @@
 
 use crate::apply::run::Run;
 use crate::graph::Step;
-use host::ledger::{SkippedTask, SkippedTasks};
-use host::unstable::{LoopItem, Skip, SkipSubject};
+use host::ledger::{LoopItem, Skip, SkipSubject, SkippedTask, SkippedTasks};
 use language::yaml::Node;
 
 use playbook::library::originals::without_prefix;
@@ -22,7 +21,7 @@ pub struct DeclaredTasks(pub(crate) SkippedTasks);
 
 impl DeclaredTasks {
     /// Adds a skipped task.
-    pub fn record_skipped(&mut self, task: &Task, name: &str, location: &str) {
+    pub(crate) fn record_skipped(&mut self, task: &Task, name: &str, location: &str) {
         self.entry(definition_digest(task), task, name, location).may_run = true;
     }
 
@@ -69,12 +68,6 @@ impl DeclaredTasks {
     /// Records that the task at `location` (`file:line`) has started.
     pub(crate) fn record_started(&mut self, location: &str) {
         self.0.record_task_run(location);
-    }
-
-    /// Returns true if a recorded task that has not run may still be declared: it was skipped, or a
-    /// skipped include may hold its file.
-    pub fn may_contain_task(&self, name: &str, location: &str) -> bool {
-        self.0.may_contain_task(name, location)
     }
 
     /// Adds the unit that an upcoming task names. Returns false if the name is a template.

@@ -3,7 +3,7 @@
 
 use super::skipped::definition_digest;
 use crate::apply::run::{PlayOccurrence, Run};
-use host::unstable::{InventoryId, RunScope, Stage, TaskSource};
+use host::ledger::{InventoryId, RunScope, Stage, TaskSource};
 use language::files::checkout::repository_root;
 use language::files::project::Project;
 use language::locks::{lock, read};

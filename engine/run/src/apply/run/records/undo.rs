@@ -2,10 +2,9 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
-use host::ledger::undo::UndoRecording;
-use host::unstable::{Rollout, Wave, encode_undo_recording};
+use host::ledger::undo::{Rollout, UndoRecording, Wave, encode_undo_recording};
 use language::locks::lock;
-use plan::annotations::UndoSummary;
+use plan::document::UndoSummary;
 use protocol::ledger::TaskOwner;
 use protocol::wire::Request;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -14,7 +13,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The runs that an undo reverts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum UndoTarget {
     /// The last apply that changed any of the hosts or failed, and the failed ones before it.
     LastApply,
@@ -73,7 +71,6 @@ impl UndoScope {
     }
 
     /// Creates the scope that repeats the undo of a saved plan.
-    #[doc(hidden)]
     pub fn from_summary(hosts: Vec<String>, summary: &UndoSummary) -> UndoScope {
         let scope =
             UndoScope::new(hosts, UndoTarget::Runs(summary.runs.clone()), summary.removes_packages);
@@ -81,14 +78,12 @@ impl UndoScope {
     }
 
     /// Sets the start of a failed apply that the hosts may not have recorded.
-    #[doc(hidden)]
     #[must_use]
     pub fn after_failure(self, failed_attempt: Option<u64>) -> UndoScope {
         UndoScope { failed_attempt, ..self }
     }
 
     /// Makes the undo change nothing on a host that it cannot restore in full.
-    #[doc(hidden)]
     #[must_use]
     pub fn unattended_after(self, run: &Run) -> UndoScope {
         let unrecorded_hosts = lock(&run.records.unrecorded_hosts).clone();
@@ -97,7 +92,6 @@ impl UndoScope {
     }
 
     /// Returns sentences that explain the selection of runs.
-    #[doc(hidden)]
     pub fn take_notes(&self) -> Vec<String> {
         std::mem::take(&mut *lock(&self.notes))
     }
@@ -132,7 +126,6 @@ impl Run {
     }
 
     /// Adds to `hosts` the delegates on which this run has done nothing for any other host.
-    #[doc(hidden)]
     pub fn with_delegates(&self, mut hosts: Vec<String>) -> Vec<String> {
         let mut delegates = self.records.ledger_usage.delegates();
         let selected: HashSet<&String> = hosts.iter().collect();

@@ -1,7 +1,7 @@
 //! The text of a task's arguments that is not secret. A host often repeats it, and hiding a part
 //! of it would show a reader of the playbook what the secret is.
 
-use protocol::unstable::caseless;
+use protocol::caseless;
 use protocol::value::Value;
 use std::collections::HashSet;
 use std::ops::Range;

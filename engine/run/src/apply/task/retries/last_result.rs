@@ -4,8 +4,7 @@
 use crate::apply::run::redaction::Redactor;
 use language::printable::truncated_value;
 use playbook::SECRET_NAME_PARTS;
-use protocol::unstable::private_keys;
-use protocol::value::{Map, Value};
+use protocol::value::{Map, Value, private_keys};
 
 /// Entries that the engine adds, that repeat others, or that differ on every host.
 const OMITTED_KEYS: [&str; 16] = [

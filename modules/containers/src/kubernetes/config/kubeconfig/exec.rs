@@ -151,6 +151,7 @@ mod tests {
     use super::*;
     use crate::kubernetes::config::ConnectionArgs;
     use contract::test_support::ModuleHarness;
+    use host::ModuleRun;
     use protocol::value::Value;
 
     /// Records its arguments and input beside itself, prints `$RESPONSE` and exits with `$CODE`.
@@ -180,7 +181,7 @@ mod tests {
         harness.install_program("bin/plugin", PLUGIN);
         let path = Value::str(harness.path("config").display().to_string());
         let environment = harness.environment.clone();
-        harness.host.begin_module_run(true, environment);
+        harness.host.begin_module_run(ModuleRun::new(true, environment));
         match (ConnectionArgs { kubeconfig: Some(&path), ..ConnectionArgs::default() })
             .cluster(&mut harness.host)
         {

@@ -24,7 +24,7 @@ fn install(host: &mut Host, has_scripts: bool) {
 }
 
 fn install_below(host: &mut Host, root: &str, (uid, gid): (u32, u32), has_scripts: bool) {
-    host.set_observes(true);
+    host.run.observes = true;
     let package = Package::new(false).observed_as("zucchini");
     host.overlay.add_step("the package zucchini", Footprint::Package(package));
     host.overlay.set_state(PACKAGE_KIND, "zucchini", Value::str("1"));

@@ -48,7 +48,7 @@ impl Packages<'_> {
     /// Returns those of a task's ledger `resources` that may refer to a foreign-architecture
     /// package. Version 0.1.0 recorded `libc6` as created (`made`) when it had installed
     /// `libc6:i386`, so a removal by that name would remove the host's native library.
-    pub fn ambiguous_architecture_resources<'r>(
+    pub(crate) fn ambiguous_architecture_resources<'r>(
         &mut self,
         resources: &'r [Resource],
     ) -> Vec<&'r Resource> {

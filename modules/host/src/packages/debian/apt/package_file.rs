@@ -40,7 +40,7 @@ impl Packages<'_> {
 
     /// Installs a `.deb` file on the host. Returns `None` if that version is installed. Fails if a
     /// newer one is, unless downgrades are allowed.
-    pub fn converge_deb(
+    pub(crate) fn converge_deb(
         &mut self,
         file: &Path,
         options: &AptOptions,

@@ -89,10 +89,7 @@ impl Packages<'_> {
     ) -> Result<Option<Output>, ModuleError> {
         // apt runs packages' configuration scripts before the hook, so steps that are missing from
         // a saved plan must be rejected earlier.
-        if self.host.reviewed.is_some()
-            || self.host.job_permit().is_some()
-            || self.host.is_restricted_to_review()
-        {
+        if self.host.job_permit().is_some() || self.host.is_restricted_to_review() {
             let apt_output = self.simulate_install(simulation, pending)?;
             self.parse_and_check_steps(verb, &require_success(&apt_output, pending)?, pending)?;
         }

@@ -5,6 +5,7 @@ use crate::Output;
 use crate::packages::Packages;
 use crate::packages::dpkg::parse_simulation;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 
 impl Packages<'_> {
@@ -62,7 +63,7 @@ impl Packages<'_> {
             // The lines have the form `Del NAME VERSION [SIZE]`.
             for file in apt_output.lines().filter_map(|line| line.strip_prefix("Del ")) {
                 let name = file.rsplit_once(" [").map_or(file, |(name, _)| name);
-                self.host.record_change(Change::new(Action::Delete, "package file", name));
+                self.host.record_change(Change::new(Action::Delete, Kind::PackageFile, name));
             }
         }
         self.run_mutating_checked(&command, &error_context).map(|_| ())

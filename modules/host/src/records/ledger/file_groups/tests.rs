@@ -1,4 +1,3 @@
-use crate::Host;
 use crate::files::{Content, DesiredPath, Entry, Mode};
 use crate::records::ledger::generations::EndedRun;
 use crate::records::ledger::model::{Ledger, RunOutcome};
@@ -6,6 +5,7 @@ use crate::records::ledger::tracker::{Declaration, tracked_task};
 use crate::records::ledger::{FilePart, RunReport, TaskSecrets};
 use crate::test_support::{SeededRandom, TestHost};
 use crate::traits::ModuleTraits;
+use crate::{Host, ModuleRun};
 use protocol::ledger::{HostRun, Run, TaskMetadata, TaskOwner};
 use protocol::value::Map;
 use protocol::wire::{self, Permission, Request};
@@ -43,7 +43,7 @@ impl Scenario<'_> {
         let (name, place) = (name.to_owned(), format!("site.yaml:{name}"));
         request.recording.task =
             Some(TaskMetadata { project, host, name, place, identity, secret: false });
-        self.host.begin_module_run(true, Vec::new());
+        self.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         self.host.track(tracked_task(&request, &COPY, TaskSecrets::default()).unwrap());
         work(self.host);
         let tracked = self.host.take_tracked().unwrap();

@@ -15,7 +15,7 @@ const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(50_000).expect("the round coun
 
 /// A list of keys, each of which decrypts what the list has encrypted.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RecordKeys(#[serde(with = "protocol::messages::bytes")] pub Vec<u8>);
+pub struct RecordKeys(#[serde(with = "protocol::wire::bytes")] pub Vec<u8>);
 
 impl std::fmt::Debug for RecordKeys {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -2,10 +2,12 @@
 
 use super::encryption::{self, RecordKeys};
 use super::secret_results;
-use crate::records::ledger::{Declaration, version1};
+use crate::records::ledger::Declaration;
+use crate::records::ledger::version1::{self, ExecutedTask};
 use protocol::change::Action;
-use protocol::ledger::{ExecutedTask, Resource};
-use protocol::messages::{self, JournalStep, Response, RunIdentity, Status};
+use protocol::ledger::Resource;
+use protocol::value::Map;
+use protocol::wire::{self, JournalStep, Response, RunIdentity, Status};
 use serde::{Deserialize, Serialize};
 
 /// Larger responses are not journalled, so such a step runs again on resume.
@@ -42,7 +44,7 @@ pub(super) enum JournalEntry {
 pub(super) struct FinishedStep {
     pub(super) id: String,
     /// The response as a protocol frame, encrypted if it is secret.
-    #[serde(with = "messages::bytes")]
+    #[serde(with = "wire::bytes")]
     #[serde(rename = "answer")]
     pub(super) response_frame: Vec<u8>,
     /// True if `answer` is encrypted.
@@ -57,7 +59,7 @@ pub(super) struct FinishedStep {
     #[serde(rename = "ran")]
     pub(super) ran_command: bool,
     pub(super) resources: Vec<Resource>,
-    /// The step's ledger record, in journals of earlier releases.
+    /// The step's ledger record, in journals of earlier releases, until `migrate` converts it.
     #[serde(rename = "seen")]
     pub(super) legacy_record: Option<ExecutedTask>,
     /// The step's ledger record.
@@ -92,25 +94,36 @@ pub(super) struct FinishedStep {
     pub(super) is_reached: bool,
 }
 
+/// The part of a response that a resumed run needs.
+#[derive(Serialize, Deserialize)]
+pub(super) struct StoredResponse {
+    pub(super) status: Status,
+    pub(super) returns: Map,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+    #[serde(rename = "access", default, skip_serializing_if = "std::ops::Not::not")]
+    affects_access: bool,
+    #[serde(rename = "guarded", default, skip_serializing_if = "std::ops::Not::not")]
+    is_guarded: bool,
+}
+
 impl FinishedStep {
     /// Builds the journal entry for a finished step; `None` if the response cannot be encrypted.
     pub(super) fn of(
         step: &JournalStep,
         response: &Response,
-        (resources, seen): (Vec<Resource>, Option<ExecutedTask>),
+        resources: Vec<Resource>,
     ) -> Option<FinishedStep> {
-        let mut stored_response = Response {
-            changes: Vec::new(),
-            kept: Vec::new(),
+        let mut stored_response = StoredResponse {
             status: response.status.clone(),
             returns: response.returns.clone(),
             warnings: response.warnings.clone(),
-            met: response.met.clone(),
-            ..*response
+            affects_access: response.affects_access,
+            is_guarded: response.is_guarded,
         };
         let is_redacted = step.key.is_empty() && secret_results::redact(&mut stored_response);
         // Without its response, the entry still preserves the step's declaration across a reboot.
-        let answer = messages::encode(&stored_response)
+        let answer = wire::frames::encode(&stored_response)
             .ok()
             .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)
             .unwrap_or_default();
@@ -128,7 +141,7 @@ impl FinishedStep {
             changed: !response.changes.is_empty(),
             ran_command: response.changes.iter().any(|change| change.action == Action::Run),
             resources,
-            legacy_record: seen.map(ExecutedTask::without_unrecorded_data),
+            legacy_record: None,
             declaration: None,
             host: Some(step.host.clone()),
             is_unconfirmed: false,
@@ -140,13 +153,13 @@ impl FinishedStep {
         })
     }
 
-    /// Returns the step's ledger record, converting it from the old format (`legacy_record`) if
-    /// necessary.
-    pub(super) fn declaration(&self) -> Option<Declaration> {
-        let legacy = || self.legacy_record.clone().map(version1::declaration_from_version1);
-        let mut declaration = self.declaration.clone().or_else(legacy)?;
-        declaration.task.migrate_role();
-        Some(declaration)
+    /// Converts an entry that was just read to today's form.
+    pub(super) fn migrate(&mut self) {
+        if let Some(executed) = self.legacy_record.take() {
+            self.host.get_or_insert_with(|| executed.record.host.clone());
+            self.declaration.get_or_insert_with(|| version1::declaration_from_version1(executed));
+        }
+        self.declaration.iter_mut().for_each(|declaration| declaration.task.migrate_role());
     }
 
     /// Decodes the stored response, decrypting it with the step's key if it is secret.
@@ -159,6 +172,15 @@ impl FinishedStep {
         } else {
             self.response_frame.clone()
         };
-        messages::read_frame(&mut answer.as_slice()).ok().flatten()
+        let StoredResponse { status, returns, warnings, affects_access, is_guarded } =
+            wire::frames::read_frame(&mut answer.as_slice()).ok()??;
+        Some(Response {
+            status,
+            returns,
+            warnings,
+            affects_access: affects_access,
+            is_guarded: is_guarded,
+            ..Response::default()
+        })
     }
 }

@@ -2,15 +2,14 @@
 
 use super::entries::{FinishedStep, JournalEntry};
 use crate::calls::io_error_message;
-use crate::records::ledger::model::RunOutcome;
 use crate::records::ledger::{Declaration, storage};
 use crate::state_files::journal_files::DONE_SUFFIX;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
 use crate::state_files::{run_lock, store};
-use protocol::ledger::{ExecutedTask, HostRun, Resource, Run};
-use protocol::messages;
-use protocol::messages::{InterruptedStepState, JournalStep, Response, RunIdentity};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
+use protocol::ledger::{HostRun, Resource, Run};
+use protocol::wire;
+use protocol::wire::{InterruptedStepState, JournalStep, Response, RunIdentity};
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 use serde::{Deserialize, Serialize};
@@ -29,8 +28,6 @@ const INVOCATION_LINK_PREFIX: &str = "/run/systemd/units/invocation:";
 pub struct JournalledResult {
     /// The original response.
     pub response: Response,
-    /// The step's ledger record.
-    pub seen: Option<ExecutedTask>,
     /// True if one of the step's paths has changed since the run left it.
     pub touched: bool,
     /// The step's resources, other than paths, that no later step has changed.
@@ -136,7 +133,7 @@ impl Journal {
         };
         let mut rest = bytes.as_slice();
         let parse_error = loop {
-            match messages::read_frame(&mut rest) {
+            match wire::frames::read_frame(&mut rest) {
                 Ok(Some(line)) => {
                     log.length = (bytes.len() - rest.len()) as u64;
                     log.apply_entry(line);
@@ -176,7 +173,7 @@ impl Journal {
         let is_new = |done: &&FinishedStep| done.id == id && done.reached_by.as_ref() != Some(&run);
         let Some(done) = self.finished_steps.iter().find(is_new) else { return Ok(()) };
         let copy = FinishedStep { reached_by: Some(run), is_reached: false, ..done.clone() };
-        let frame = messages::encode(&JournalEntry::StepFinished(Box::new(copy)))?;
+        let frame = wire::frames::encode(&JournalEntry::StepFinished(Box::new(copy)))?;
         let path = if file.exists() { file.to_owned() } else { done_path(file) };
         let mut out = OpenOptions::new().append(true).open(path)?;
         self.discard_truncated_entry(&out)?;
@@ -235,6 +232,7 @@ impl Journal {
                 .filter(|done| done.id == copy.id)
                 .for_each(|done| done.reached_by.clone_from(&copy.reached_by)),
             JournalEntry::StepFinished(mut done) => {
+                done.migrate();
                 done.reached_by = self.header.as_ref().map(|(identity, _)| identity.run.clone());
                 self.unfinished_steps.remove(&done.id);
                 if !self.ids.insert(done.id.clone()) {
@@ -296,11 +294,11 @@ impl Journal {
         let earlier = Some(InterruptedStepState {
             finished: true,
             changed: done.changed,
-            stands: done.is_failure_final,
+            is_failure_final: done.is_failure_final,
         });
         let finished = JournalledResult {
-            response: Response { earlier, ..response },
-            seen: done.legacy_record.clone(),
+            response: Response { interrupted_state: earlier, ..response },
+
             touched,
             open: resources_to_recheck,
         };
@@ -358,7 +356,7 @@ impl Journal {
                 .truncate(true)
                 .mode(0o600)
                 .open(&temporary_path)?;
-            out.write_all(&messages::encode(&header)?)?;
+            out.write_all(&wire::frames::encode(&header)?)?;
             fs::rename(&temporary_path, file)?;
             (self.writer, self.is_opened) =
                 (Some(OpenOptions::new().append(true).open(file)?), true);
@@ -376,12 +374,9 @@ impl Journal {
         let unrecorded: Vec<&FinishedStep> =
             self.finished_steps.iter().filter(|done| !done.is_in_ledger).collect();
         let declarations: Vec<Declaration> =
-            unrecorded.iter().filter_map(|done| done.declaration()).collect();
-        let host_of = |done: &&FinishedStep| {
-            done.host.clone().or_else(|| Some(done.legacy_record.as_ref()?.record.host.clone()))
-        };
+            unrecorded.iter().filter_map(|done| done.declaration.clone()).collect();
         let (Some((run_identity, _)), Some(host)) =
-            (&self.header, unrecorded.iter().find_map(host_of))
+            (&self.header, unrecorded.iter().find_map(|done| done.host.clone()))
         else {
             return;
         };
@@ -395,7 +390,7 @@ impl Journal {
         // If the ledger is not writable, the new run reports that when it ends.
         let run =
             Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };
-        let _ = storage::record_past_run(run, &declarations, &[], RunOutcome::Interrupted);
+        let _ = storage::record_interrupted_run(run, &declarations);
         self.finished_steps.iter_mut().for_each(|done| done.is_in_ledger = true);
     }
 
@@ -445,7 +440,7 @@ impl Journal {
     /// Appends entries to the journal if it is open; `sync` syncs them to disk.
     pub(super) fn append(&mut self, entries: &[JournalEntry], sync: bool) -> io::Result<()> {
         let Some(out) = &mut self.writer else { return Ok(()) };
-        let mut frames = entries.iter().map(messages::encode);
+        let mut frames = entries.iter().map(wire::frames::encode);
         let mut bytes = frames.next().transpose()?.unwrap_or_default();
         for frame in frames {
             bytes.extend(frame?);

@@ -1,16 +1,16 @@
 //! Removes secrets from a result that the journal cannot encrypt.
 
+use super::entries::StoredResponse;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use protocol::messages::{Response, Status};
-use protocol::unstable::private_keys;
-use protocol::value::{Map, Value};
+use protocol::value::{Map, Value, private_keys};
+use protocol::wire::Status;
 
 /// The return values in which modules pass on the content of files.
 const CONTENT_RETURNS: [&str; 5] = ["stdout", "stdout_lines", "stderr", "stderr_lines", "content"];
 
 /// Redacts a response, and returns true if it had secrets.
-pub(super) fn redact(response: &mut Response) -> bool {
+pub(super) fn redact(response: &mut StoredResponse) -> bool {
     let mut has_secrets = redact_returns(&mut response.returns);
     if let Status::Failed(failure) = &mut response.status {
         has_secrets |= redact_returns(&mut failure.returns);

@@ -2,7 +2,7 @@
 
 use crate::records::ledger::encoding::size_and_mtime;
 use crate::{Command, Host};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use std::collections::HashMap;
 use std::fs;

@@ -15,11 +15,11 @@ use crate::records::ledger::secret_names::TaskSecrets;
 use crate::services::systemd::Scope;
 use crate::system::settings::Setting;
 use crate::traits::ModuleTraits;
-use crate::{Command, Host};
+use crate::{Command, Host, ModuleRun};
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
-use protocol::wire::{Completion, Encoded, Request};
+use protocol::wire::{Encoded, Request, Response};
 use recorder::{Capture, Recorder};
 use std::path::Path;
 
@@ -85,20 +85,20 @@ fn protect_earlier_backups(host: &mut Host, request: &Request, secrets: &TaskSec
 
 /// Records the state in which a request has left its resources, and adds to its result what could
 /// not be recorded.
-pub fn end_undo_recording(host: &mut Host, completion: &mut Completion) {
+pub fn end_undo_recording(host: &mut Host, response: &mut Response) {
     let is_unfinished = |capture: &Capture| {
         !capture.watched.is_empty() || capture.new_directory.has_unwritten_files()
     };
     if host.memory.agent.get().is_some_and(is_unfinished) {
         // Switch back to live mode: a module that failed may have been run again as a plan, with a
         // timeout.
-        host.begin_module_run(true, Vec::new());
+        host.begin_module_run(ModuleRun::new(true, Vec::new()));
         host.after_path_change(0);
         host.with_recorder(&mut |recorder| recorder.end_new_directory());
     }
     let Some(capture) = host.memory.agent.take::<Capture>() else { return };
-    completion.response.warnings.extend(capture.warnings);
-    completion.undo_failure = capture.failure;
+    response.warnings.extend(capture.warnings);
+    response.undo_failure = capture.failure;
 }
 
 impl Host {
@@ -163,7 +163,6 @@ impl Host {
 
     /// Announces the files that the task will write, in order, into a directory that it has just
     /// created. Each has its name and the digest of content from the playbook.
-    #[doc(hidden)]
     pub fn announce_new_files(&mut self, directory: &Path, files: &[(&Path, &str)]) {
         self.with_recorder(&mut |recorder| recorder.begin_new_directory(directory, files));
     }
@@ -201,7 +200,6 @@ impl Host {
 
     /// Notes that a service will create `data` from the next file that the module writes. Once that
     /// data exists, an undo does not restore the file's previous content.
-    #[doc(hidden)]
     pub fn record_dependent_data(&mut self, data: &Path) {
         let Some(capture) = self.memory.agent.get_mut::<Capture>() else { return };
         if self.live {
@@ -250,7 +248,7 @@ impl Host {
         zone: Option<&str>,
     ) {
         self.with_recorder(&mut |recorder| {
-            recorder.capture.detailed_change = Some((change.kind.clone(), change.name.clone()));
+            recorder.capture.detailed_change = Some((change.kind.to_string(), change.name.clone()));
             // Tasks of the `ufw` module change the same files.
             if backend == Backend::Ufw {
                 return recorder.watch_ufw();

@@ -4,8 +4,8 @@ use super::model::{CONTENT_FIELD, Record};
 use super::store::{read_log, run_directory, stored_runs};
 use crate::records::ledger::scope::RunScope;
 use indexmap::IndexMap;
+use protocol::kind::Kind;
 use protocol::ledger::TaskOwner;
-use protocol::model::kind::Kind;
 use protocol::model::resource::ResourceId;
 
 /// A resource that did not exist before a run changed it.

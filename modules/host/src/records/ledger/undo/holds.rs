@@ -7,7 +7,7 @@ use super::model::Group;
 use super::resource::Resource;
 use crate::records::ledger::encoding::is_default;
 use crate::records::ledger::removal_check::LAST_COPY_REASON;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};

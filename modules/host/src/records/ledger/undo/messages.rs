@@ -6,15 +6,13 @@ use super::rollout::{Rollout, ServiceHealth, ServiceId};
 use crate::records::ledger::journal::encryption::RecordKeys;
 use crate::records::ledger::run_numbers::number_from_time;
 use protocol::ledger::TaskOwner;
-use protocol::messages::PendingHandler;
 use protocol::protection::Protection;
-use protocol::wire::Encoded;
+use protocol::wire::{Encoded, PendingHandler};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeSet, HashSet};
 
 /// How much undo data each user keeps for a project on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct UndoLimits {
     /// The number of runs with changes. 0 turns undo data off.
     pub runs: usize,
@@ -57,7 +55,6 @@ pub struct UndoRecording {
 
 impl UndoRecording {
     /// Sets whether the hosts' logs cover every task of the playbook.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_only_recorded_tasks(self, has_only_recorded_tasks: bool) -> UndoRecording {
         UndoRecording { has_only_recorded_tasks, ..self }
@@ -87,28 +84,24 @@ impl UndoRecording {
     }
 
     /// Sets the sources of the run's inventory.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_inventory(self, inventory: Vec<String>) -> UndoRecording {
         UndoRecording { inventory, ..self }
     }
 
     /// Sets how the request's changes are paced.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_rollout(self, rollout: Rollout) -> UndoRecording {
         UndoRecording { rollout, ..self }
     }
 
     /// Sets [`StoredRun::began_on_resume`], at the end of a run.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_began_on_resume(self, began_on_resume: bool) -> UndoRecording {
         UndoRecording { began_on_resume, ..self }
     }
 
     /// Sets the keys that encrypt previous contents.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_keys(self, keys: RecordKeys, has_team_key: bool) -> UndoRecording {
         UndoRecording { keys, has_team_key, ..self }
@@ -127,7 +120,6 @@ pub fn encode_undo_recording(recording: &UndoRecording) -> Option<Encoded> {
 /// The description of a run in one user's store. This is the content of `run.json`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct StoredRun {
     pub(super) version: u32,
     /// The run's ID.
@@ -135,7 +127,6 @@ pub struct StoredRun {
     /// Its start in microseconds since 1970, by the controller's clock.
     pub started: u64,
     /// The number that the host gave it when it started. Earlier releases omit this.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub number: Option<u64>,
     /// True if the run was an undo.
@@ -147,24 +138,18 @@ pub struct StoredRun {
     /// How the run ended, followed by the runs that resumed it. A killed run has no entry.
     pub ends: Vec<RunEnd>,
     /// The host's name at the time, from which its keys were derived. Earlier releases omit it.
-    #[doc(hidden)]
     pub host: Option<String>,
     /// True if the run had `undo_secrets`, and so used its operator's key.
-    #[doc(hidden)]
     pub has_personal_key: bool,
     /// The sources of its inventory; empty if unknown.
-    #[doc(hidden)]
     pub inventory: Vec<String>,
     /// How it was paced. Earlier releases omit this.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Rollout::is_empty")]
     pub rollout: Rollout,
     /// True if the run reached this host only after it was resumed, so `ends` lacks its own end.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub began_on_resume: bool,
     /// True if the playbook has no task that only the end of the run would list, such as a command.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_only_recorded_tasks: bool,
     /// The length of the log when the run ended.
@@ -176,7 +161,6 @@ pub struct StoredRun {
 impl StoredRun {
     /// Returns its position among the host's runs. A run with only a time in whole seconds is last
     /// within its second, so that it is reported instead of overlooked.
-    #[doc(hidden)]
     pub fn position(&self) -> u64 {
         let started = Some(self.started).filter(|started| *started > 0);
         self.number.or(started).unwrap_or_else(|| number_from_time(&self.id) + 999_999)
@@ -190,7 +174,6 @@ impl StoredRun {
     }
 
     /// Returns true if the run, or the last run that resumed it, has succeeded.
-    #[doc(hidden)]
     pub fn has_succeeded(&self) -> bool {
         self.ends.last().is_some_and(|end| end.has_succeeded)
     }
@@ -204,7 +187,6 @@ impl StoredRun {
 /// The end of a run on one host.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct RunEnd {
     /// The run's own ID, which differs from that of a run that it has resumed.
     pub run: String,
@@ -217,29 +199,23 @@ pub struct RunEnd {
     /// The other tasks that ran commands, although they reported no change.
     pub unreported: Vec<String>,
     /// True if it selected only some of the host's tasks.
-    #[doc(hidden)]
     pub omits_tasks: bool,
     /// The hosts that it has delegated tasks to.
-    #[doc(hidden)]
     pub delegates: BTreeSet<String>,
     /// The handlers that an undo of the run leaves pending.
-    #[doc(hidden)]
     pub handlers: Vec<PendingHandler>,
     /// The users that its tasks became.
     pub users: BTreeSet<String>,
     /// The number that the host gave this end. Earlier releases omit it.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub number: Option<u64>,
     /// The digests of the commands behind `irreversible`, if commands are all that it lists.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub commands: BTreeSet<String>,
 }
 
 /// What one user's agent has recorded about a project's runs on a host.
 #[derive(Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct UndoHistory {
     /// The user.
     pub user: String,
@@ -252,14 +228,12 @@ pub struct UndoHistory {
     /// True if root has undo data too, which this user cannot read.
     pub root_has_data: bool,
     /// The host's time, in the unit of run numbers.
-    #[doc(hidden)]
     #[serde(default)]
     pub clock: u64,
 }
 
 /// A run in the ledger.
 #[derive(Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct LedgerRun {
     /// Its ID.
     pub id: String,
@@ -271,7 +245,6 @@ pub struct LedgerRun {
 
 /// One step of an undo. The steps must run in this order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum UndoStep {
     /// Stops and disables services, while their unit files still exist.
     StopServices,
@@ -296,13 +269,10 @@ pub enum UndoStep {
     /// Removes new packages if the value is true, and otherwise lists them.
     RemovePackages(bool),
     /// Precedes all other steps, and only finds out what they would do.
-    #[doc(hidden)]
     Assess,
     /// Follows `Assess`, and finds the removals that another owner objects to.
-    #[doc(hidden)]
     FindOwners,
     /// Only reads the state of these services, and of those that the undo restarts.
-    #[doc(hidden)]
     CheckServices(Vec<ServiceId>),
 }
 
@@ -385,7 +355,6 @@ impl StepRequest {
     }
 
     /// Sets what the steps share.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_context(self, context: StepContext) -> StepRequest {
         StepRequest { context, ..self }
@@ -394,7 +363,6 @@ impl StepRequest {
 
 /// The result of an undo step: what it did not restore, and what it leaves to later steps.
 #[derive(Debug, Default, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct StepAnswer {
     /// The resources that are not restored, each with the reason.
     pub unrestored: Vec<(String, String)>,
@@ -402,11 +370,9 @@ pub struct StepAnswer {
     /// lists the rest.
     pub new_users: Vec<String>,
     /// From `Assess`.
-    #[doc(hidden)]
     #[serde(default)]
     pub assessment: Assessment,
     /// From `CheckServices`.
-    #[doc(hidden)]
     #[serde(default)]
     pub services: ServiceHealth,
 }

@@ -2,7 +2,7 @@
 
 use super::resource::Resource;
 use crate::records::secret_files::original_of_backup;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -10,7 +10,7 @@ use crate::files::{FileKind, HashedContent, encoding};
 use crate::records::ledger::encoding::size_and_mtime;
 use crate::records::ledger::encoding::to_path;
 use crate::{Command, Host};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use std::io::Read;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! The resources that an undo can restore, and their form in `changes.jsonl`.
 
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use serde::{Deserialize, Serialize, Serializer};
 use std::path::Path;

@@ -24,7 +24,7 @@ use crate::records::ledger::replay::ModuleRegistry;
 use crate::state_files::store::{LAST_ROLLBACK_FILE, state_file_path};
 use packages::PackagePlan;
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::protection::Protection;
 use std::sync::Arc;

@@ -12,7 +12,7 @@ use std::path::Path;
 /// The file cannot be read.
 pub fn note_version(host: &mut Host, path: &Path, version: &str) -> Result<(), ModuleError> {
     if host.is_live()
-        && !host.secret
+        && !host.writes_secret
         && let Some(hash) = content_identity(host, path)?
     {
         write_note(host, &subject(&hash), Some(version.to_owned()));

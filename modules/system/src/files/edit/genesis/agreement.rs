@@ -6,7 +6,7 @@ use super::{Args, founders, numbers, own};
 use host::Host;
 use host::files::FileKind;
 use protocol::change::{Action, Change};
-use protocol::model::kind::RECREATED_FIELD;
+use protocol::kind::RECREATED_FIELD;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;

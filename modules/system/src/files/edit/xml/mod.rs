@@ -7,16 +7,13 @@ use formats::xml::tree::{Name, ParseOptions, Tree};
 use formats::xml::xpath::Expression;
 use host::Host;
 use host::files::edit::lines::detect_line_ending;
-use host::files::encoding;
-use host::files::{Content, DesiredPath};
+use host::files::{Content, DesiredPath, encoding};
 use protocol::change::{Action, Change};
 use protocol::choices;
+use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
-
-#[doc(hidden)]
-pub use crate::compat::files_edit_xml::*;
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 choices! { pub enum ContentKind { Attribute = "attribute", Text = "text" } }
@@ -134,7 +131,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(path) = path else {
         if differs {
             // Nothing on the host changes, but the returned string differs from the input.
-            let change = Change::new(Action::Run, "text", "xmlstring").field(
+            let change = Change::new(Action::Run, Kind::Text, "xmlstring").field(
                 "content",
                 before.as_str(),
                 after.as_str(),

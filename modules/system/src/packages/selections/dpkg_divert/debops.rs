@@ -77,6 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 mod tests {
     use super::*;
     use contract::test_support::{ModuleHarness, merge_arguments};
+    use host::ModuleRun;
     use serde_json::json;
 
     /// A mock `dpkg-divert` that stores its only diversion in a file.
@@ -102,7 +103,7 @@ esac
             let given = protocol::value::Value::from_json(&given);
             let changes = [false, true, true].map(|live| {
                 let environment = harness.environment.clone();
-                harness.host.begin_module_run(live, environment);
+                harness.host.begin_module_run(ModuleRun::new(live, environment));
                 (MODULE.converge)(given.as_map().unwrap(), &mut harness.host).expect("it works");
                 let changes = harness.host.finish_module_run().len();
                 harness.host.clear_overlay();

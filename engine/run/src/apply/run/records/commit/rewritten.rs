@@ -2,8 +2,7 @@
 //! only the copy, so hosts record what identifies the original's changes.
 
 use super::{git, is_ancestor};
-use host::ledger::Commit;
-use host::unstable::CommitContent;
+use host::ledger::{Commit, CommitContent};
 use std::collections::HashSet;
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -18,11 +18,11 @@ use crate::records::secret_files::original_of_backup;
 use crate::services::systemd::full_unit_name;
 use new_directory::NewDirectory;
 use protocol::change::{Action, Change};
-use protocol::model::kind::{Kind, Mechanism};
+use protocol::kind::{Kind, Mechanism};
 use protocol::model::resource::ResourceId;
+use protocol::name_service::{self, GroupEntry};
 use protocol::outcome::ModuleError;
 use protocol::protection::removed_home;
-use protocol::unstable::name_service::{self, GroupEntry};
 use protocol::value::Value;
 use protocol::wire::Encoded;
 use std::path::{Path, PathBuf};
@@ -288,7 +288,7 @@ impl Recorder<'_> {
                 .inspect(|why| self.capture.warn(why)),
         };
         // An undo must not keep or show the new content either.
-        let is_secret = is_secret || self.host.secret;
+        let is_secret = is_secret || self.host.writes_secret;
         let before = state.clone();
         let is_link = state.as_ref().is_some_and(|state| state.contains_key("target"));
         self.append(&Record::Before {
@@ -312,13 +312,13 @@ impl Recorder<'_> {
             _ if content.is_some_and(<[u8]>::is_empty) => false,
             Some(Kind::File) => {
                 let path = &resource.id.name;
-                self.host.secret
+                self.host.writes_secret
                     || PASSWORD_FILES.contains(&path.as_str())
                     || self.host.holds_secret(&to_path(path))
                     || content.is_some_and(has_private_key)
             }
             _ => {
-                self.host.secret
+                self.host.writes_secret
                     || self.writer.has_secret_cron_entry
                     || storage::has_secret_cron_entries()
             }
@@ -340,7 +340,7 @@ impl Recorder<'_> {
         content: Option<&[u8]>,
     ) -> Option<ContentOrigin> {
         let (path, digest) = resource.id.path().zip(state.as_ref()?.get(CONTENT_FIELD))?;
-        if self.host.secret {
+        if self.host.writes_secret {
             self.writer.secrets.add_digest(digest);
         }
         // Modules build such text from their arguments, unlike an archive or a large dump.
@@ -413,12 +413,9 @@ impl Recorder<'_> {
     /// Records what an undo needs to revert a change, or logs the change as irreversible.
     pub(super) fn add_change(&mut self, change: &Change) {
         let Change { kind, name, .. } = change;
-        if self
-            .capture
-            .detailed_change
-            .take()
-            .is_some_and(|detailed_change| (&detailed_change.0, &detailed_change.1) == (kind, name))
-        {
+        if self.capture.detailed_change.take().is_some_and(|detailed_change| {
+            (&*detailed_change.0, &detailed_change.1) == (kind.name(), name)
+        }) {
             return;
         }
         let label = ResourceId::of_change(change).label();
@@ -446,7 +443,7 @@ impl Recorder<'_> {
                     || current_user.is_ok_and(|current_user| current_user == *name);
                 let user = if is_current_user { "" } else { name };
                 self.watch(Resource::new(Kind::Crontab, user), ObserveOptions::CONTENT);
-                self.writer.has_secret_cron_entry |= self.host.secret;
+                self.writer.has_secret_cron_entry |= self.host.writes_secret;
             }
             // `before_parameter_change` records it.
             Mechanism::Sysctl => {}

@@ -7,7 +7,7 @@ use crate::records::ledger::removal::has_members;
 use crate::records::ledger::undo::history::ResourceHistory;
 use crate::records::ledger::undo::model::{CONTENT_FIELD, field};
 use crate::records::ledger::undo::resource::Resource;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use std::collections::HashSet;
 

@@ -17,7 +17,7 @@ use crate::records::ledger::undo::observe::MAX_FILE_BYTES;
 use crate::records::ledger::undo::resource::Resource;
 use crate::records::ledger::undo::secrecy::has_private_key;
 use crate::records::secret_files::original_of_backup;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use std::collections::{HashMap, HashSet};

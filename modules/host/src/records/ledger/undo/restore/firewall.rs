@@ -9,7 +9,7 @@ use crate::records::ledger::undo::resource::{Control, Resource};
 use crate::system::settings::Setting;
 use crate::{Command, Host};
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::Path;
@@ -56,7 +56,7 @@ impl Restorer<'_> {
         };
         let before = if is_active { "enabled" } else { "disabled" };
         self.host.record_change(
-            Change::new(Action::Update, "firewall", "ufw").field("state", before, after),
+            Change::new(Action::Update, Kind::Ufw, "ufw").field("state", before, after),
         );
         Ok(self.host.run_unrecorded(&[Command::new(["ufw", "--force", verb])])?)
     }
@@ -74,7 +74,8 @@ impl Restorer<'_> {
             let wanted = encoding::decode_lossless(&wanted.transpose()?.unwrap_or_default());
             let rules = encoding::decode_lossless(&current.content.unwrap_or_default());
             let stdin = Some(encoding::to_raw_bytes(&with_emptied_tables(&wanted, &rules)));
-            let change = Change::new(Action::Update, "chain", format!("{program} rules"));
+            let change =
+                Change::new(Action::Update, Kind::IptablesChain, format!("{program} rules"));
             self.host.record_change(change.field("content", rules, wanted));
             let restore = Command { stdin, ..Command::new([format!("{program}-restore")]) };
             self.host.run_unrecorded(&[restore])?;

@@ -5,7 +5,7 @@ use crate::records::ledger::undo::history::History;
 use crate::records::ledger::undo::home_owners::{HomeOwners, OwnerChange};
 use crate::records::ledger::undo::model::field;
 use crate::records::ledger::undo::observe::{ObserveOptions, observe};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::os::unix::fs::MetadataExt;
 
 /// Finds the changes. An account that cannot be read is reported by the step that restores it.

@@ -9,7 +9,7 @@ use crate::records::ledger::undo::history::History;
 use crate::records::ledger::undo::messages::{StepRequest, UndoStep};
 use crate::records::ledger::undo::model::{field, fields};
 use protocol::change::{Action, Change};
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 

@@ -13,7 +13,7 @@ use crate::records::ledger::undo::versions::show_noted_versions;
 use crate::records::ledger::undo::xattr_fields;
 use crate::state_files::leftovers;
 use protocol::arguments::FromValue;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::collections::HashSet;
@@ -131,7 +131,7 @@ impl<'a> Restorer<'a> {
         history: &ResourceHistory,
     ) -> Result<(State, RestoreTarget), ModuleError> {
         // This keeps the current content out of the undo's own undo data.
-        self.host.secret = history.is_secret;
+        self.host.writes_secret = history.is_secret;
         if self.has_real_parent(path)? {
             self.current_and_target(resource, history)
         } else {

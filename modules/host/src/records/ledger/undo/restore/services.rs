@@ -10,6 +10,7 @@ use crate::services::systemd::readiness::Readiness;
 use crate::services::systemd::{DesiredUnit, RunState, Scope};
 use indexmap::IndexSet;
 use protocol::change::{Action, Change};
+use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 
 fn scope_of(manager: ServiceManager) -> Option<Scope> {
@@ -206,7 +207,7 @@ impl Restorer<'_> {
                 return Err("it is not running, so it is not restarted".into());
             }
             if unit.has_failed() && scope == Scope::System {
-                let change = Change::new(Action::Update, "unit", name);
+                let change = Change::new(Action::Update, Kind::Unit, name);
                 self.host.record_change(change.field("state", "failed", "started"));
                 // Without the reset, its start limit may still apply.
                 let commands = ["reset-failed", "start"]

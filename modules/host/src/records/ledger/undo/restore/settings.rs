@@ -8,7 +8,7 @@ use crate::records::ledger::undo::history::ResourceHistory;
 use crate::records::ledger::undo::model::{Fields, field};
 use crate::records::ledger::undo::resource::Resource;
 use crate::system::mounts::FstabEntry;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::path::Path;
 
 /// Mount options that a remount keeps, each with the option that clears it.

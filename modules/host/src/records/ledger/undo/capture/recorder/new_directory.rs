@@ -8,7 +8,7 @@ use super::Recorder;
 use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, NewFiles, Record, State, field};
 use crate::records::ledger::undo::resource::Resource;
 use crate::records::ledger::undo::xattr_fields;
-use protocol::model::kind::Kind;
+use protocol::kind::Kind;
 use std::collections::HashMap;
 use std::path::Path;
 
@@ -56,7 +56,9 @@ impl Recorder<'_> {
         files: &[(&Path, &str)],
     ) {
         self.end_new_directory();
-        let Some(resolved) = self.resolve(directory).filter(|_| !self.host.secret) else { return };
+        let Some(resolved) = self.resolve(directory).filter(|_| !self.host.writes_secret) else {
+            return;
+        };
         let path = Resource::of_path(&resolved).id.name + "/";
         let unlogged = files
             .iter()

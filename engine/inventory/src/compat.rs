@@ -1,8 +1,0 @@
-//! Deprecated paths that released versions exported. They exist only so that other programs keep
-//! compiling: do not use them here.
-
-// Only Clippy warns, so that other programs that deny warnings still build.
-#[cfg_attr(clippy, deprecated)]
-mod methods;
-
-pub use crate::{LOCALHOST_NAMES as LOCAL_NAMES, ReadOptions as Reading};

@@ -1,0 +1,2 @@
+roles:
+  - {name: web, src: "git+file://[site]/source", version: main}

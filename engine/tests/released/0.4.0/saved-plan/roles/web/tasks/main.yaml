@@ -1,0 +1,1 @@
+- {name: Write the settings, copy: {dest: ./settings, content: "after\n"}, notify: Reload}
