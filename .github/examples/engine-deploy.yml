@@ -2,6 +2,7 @@
 # The apply posts its result on the merged pull requests.
 # A push never applies, because most GitHub subscriptions cannot require reviewers for a private repository's environments.
 # Store SSH_KEY and KNOWN_HOSTS in both environments, and restrict both to the branch main.
+# Store a long, random UNDO_KEY in production. A runner forgets its own key, and `engine undo` needs one to restore secrets.
 name: engine deploy
 on:
   push:
@@ -86,6 +87,7 @@ jobs:
       - name: Set up SSH
         id: ssh
         env:
+          UNDO_KEY: ${{ secrets.UNDO_KEY }}
           SSH_KEY: ${{ secrets.SSH_KEY }}
           KNOWN_HOSTS: ${{ secrets.KNOWN_HOSTS }}
         run: |
@@ -93,6 +95,7 @@ jobs:
           mkdir -p ~/.ssh
           echo "$SSH_KEY" >"$RUNNER_TEMP/key"
           echo "$KNOWN_HOSTS" >>~/.ssh/known_hosts
+          echo "${UNDO_KEY:?add the secret UNDO_KEY}" >"$RUNNER_TEMP/undo-key"
       - uses: OWNER/engine/.github@COMMIT
         with:
           command: apply
@@ -101,7 +104,7 @@ jobs:
           requirements: auto
           cache: true
           plan: ${{ runner.temp }}/plan.json
-          arguments: --private-key "$RUNNER_TEMP/key"
+          arguments: --private-key "$RUNNER_TEMP/key" --vault-id "undo@$RUNNER_TEMP/undo-key"
       # An unreachable host (exit code 4) fails the apply, but the other hosts are still recorded.
       - name: Record a snapshot for later diffs
         id: record

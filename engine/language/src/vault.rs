@@ -2,6 +2,7 @@
 
 mod cipher;
 mod envelope;
+mod loaded_values;
 mod masking;
 mod outputs;
 mod password;
@@ -58,6 +59,7 @@ pub struct Vault {
     source_cache: FileCache<Source>,
     secret_strings: Mutex<BTreeSet<Arc<str>>>,
     masking: Mutex<masking::Masking>,
+    loaded_values: Mutex<loaded_values::LoadedValues>,
     outputs: Mutex<outputs::Outputs>,
     /// The passwords that were generated without a file to keep them in.
     unstored_passwords: Mutex<BTreeSet<Arc<str>>>,
@@ -206,7 +208,9 @@ impl Vault {
     /// Records a string from an encrypted file, so that it can be redacted in results.
     pub fn record_secret(&self, text: Arc<str>) {
         lock(&self.masking).add_known(text.clone());
-        lock(&self.secret_strings).insert(text);
+        if lock(&self.secret_strings).insert(text.clone()) {
+            lock(&self.loaded_values).add(&text);
+        }
     }
 
     /// Remembers the strings of a secret value that a template has used. If only some members of a
@@ -284,6 +288,14 @@ impl Vault {
     /// # Errors
     /// The same as [`Vault::decrypt`].
     pub fn decrypt_source(&self, source: Source) -> Result<Source> {
+        let source = self.decrypted(source)?;
+        if source.is_secret() {
+            lock(&self.loaded_values).add_source(source.clone());
+        }
+        Ok(source)
+    }
+
+    fn decrypted(&self, source: Source) -> Result<Source> {
         if crate::offline::is_tolerant()
             && let Some(placeholder) = self.placeholder_for(&source)
         {

@@ -1,5 +1,6 @@
 //! Parses YAML as Ansible does, into values with source locations.
 
+pub(crate) mod ciphertexts;
 mod compose;
 mod diagnostics;
 mod json;

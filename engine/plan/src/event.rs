@@ -2,11 +2,11 @@
 
 use language::diagnostic::Diagnostic;
 use language::source::SourceLocation;
-use language::url_passwords;
 use language::vault::REDACTED;
 use language::yaml::Node;
 use playbook::Task;
 use protocol::change::Change;
+use protocol::url_passwords;
 use protocol::value::Value;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;

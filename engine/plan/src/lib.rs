@@ -166,6 +166,9 @@ pub struct PlannedChange {
     /// The apply then creates or updates the resource, or finds nothing left to do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brought_by: Option<String>,
+    /// True if the new content goes into a private file. A saved plan has already hidden what that requires.
+    #[serde(skip)]
+    pub is_private: bool,
 }
 
 /// The old and new values of one attribute.

@@ -249,6 +249,7 @@ impl PlannedChange {
             fields,
             needed: change.needed,
             brought_by: change.brought_by.clone(),
+            is_private: change.is_private,
         }
     }
 }

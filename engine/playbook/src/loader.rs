@@ -70,6 +70,7 @@ impl Loader {
     /// # Errors
     /// Returns all errors in the file.
     pub fn load_playbook(&self, path: &Path) -> Result<Playbook, Vec<Diagnostic>> {
+        language::outside::record_playbook(path);
         self.register_plugins(path);
         let document = self.files.document(path).map_err(|error| vec![*error])?;
         let Some(document) = document else {

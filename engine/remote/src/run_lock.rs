@@ -60,6 +60,12 @@ impl ResumedRun {
 
 /// Returns the current user and machine as `user@machine`.
 pub fn user_at_machine() -> String {
+    // Every request with undo data names it.
+    static NAME: std::sync::LazyLock<String> = std::sync::LazyLock::new(find_user_at_machine);
+    NAME.clone()
+}
+
+fn find_user_at_machine() -> String {
     let user = ["USER", "LOGNAME"]
         .iter()
         .find_map(|name| std::env::var(name).ok())

@@ -519,6 +519,7 @@ pub fn parse_extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, 
         && option.contains('=')
     {
         for (name, node) in playbook::parse_key_values(option, &source)? {
+            language::outside::record_variable(&name, node.raw_value());
             vars.insert(name, Binding::Source(node));
         }
         return Ok(vars);
@@ -538,6 +539,9 @@ pub fn parse_extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, 
             let name = key.as_str().ok_or_else(|| {
                 Diagnostic::input("a variable name must be a string").at(key.place())
             })?;
+            if !source.is_secret() {
+                language::outside::record_variable(name, value.raw_value());
+            }
             vars.insert(name.to_string(), Binding::Source(value.clone()));
         }
     }

@@ -246,7 +246,7 @@ impl Plan {
                 }
             }
             self.rules.check(&session, &mut document)?;
-            let secrets = HiddenValues::collect();
+            let secrets = HiddenValues::collect(&mut document.plan);
             let unprinted = if self.show.is_text() { &secrets.for_terminal() } else { &secrets };
             unprinted.hide_in_saved_plan(&mut document);
             let condensed_plan =

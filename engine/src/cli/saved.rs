@@ -415,6 +415,9 @@ fn find_hidden_values(saved: &PlanDocument) -> HiddenValues {
             Source::Variable(name) => {
                 format!("the plan was made with a different environment variable `{name}`")
             }
+            Source::Outside(label) => {
+                format!("the plan was made with a different value from {label}")
+            }
             Source::File(path) => format!("the plan was made with a different content of `{path}`"),
         };
         eprint(&Diagnostic::new(Kind::Stale, summary).render_warning(Paint::stderr().colour));
@@ -485,7 +488,7 @@ fn enter_plan_directory(path: &Path, command: &PlanOptions) {
 /// Prints a host's deviations from the plan to stderr.
 pub(super) fn print_deviations(host: &str, deviations: &[Deviation], summary: &str) {
     let mut error = Diagnostic::new(Kind::Stale, format!("{host} {summary}"));
-    let secrets = HiddenValues::collect().for_terminal();
+    let secrets = HiddenValues::collect_without_plan().for_terminal();
     for deviation in deviations {
         let Deviation { task, what, expected, found, .. } = deviation;
         let mut note_text = match found.split_once('\n') {

@@ -75,7 +75,8 @@ impl BuildSnapshot {
                 config.text("ANSIBLE_CACHE_PLUGIN_PREFIX", "defaults", "fact_caching_prefix");
             let hosts = fact_cache::read(&directory, &prefix.unwrap_or_default())?;
             let vault = self.vault.open(&config)?;
-            let secrets = ProjectSecrets::find(Path::new("."), &directory, &vault);
+            let secrets =
+                ProjectSecrets::find(Path::new("."), &directory, &vault).map_err(|e| vec![*e])?;
             for (host, cached) in hosts {
                 snapshot.import_facts(host, &cached.facts, cached.gathered_at_seconds, &|text| {
                     secrets.occur_in(text)

@@ -141,7 +141,7 @@ impl Undo {
             document.plan.warnings.extend(summary.warnings());
             (document.command, document.key, document.undo) = (command, key, Some(summary));
             rules::annotate(&session, &mut document);
-            HiddenValues::collect().hide_in_saved_plan(&mut document);
+            HiddenValues::collect(&mut document.plan).hide_in_saved_plan(&mut document);
             document.save(path)?;
             eprint(&saved_message(path, &document));
             return Ok(exit_code);

@@ -145,6 +145,7 @@ fn plan(name: &str, content: &str) -> Plan {
         fields,
         needed: false,
         brought_by: None,
+        is_private: false,
     };
     let row = |failed| PlannedResult {
         status: if failed { Status::Failed } else { Status::Ok },

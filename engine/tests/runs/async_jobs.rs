@@ -54,7 +54,7 @@ fn what_an_awaited_job_creates_is_checked_undone_and_pruned() {
     project.run(0, &format!("{APPLY} --prune"));
     project.write("made", "edited");
     project.run(2, "drift -i localhost, -c local");
-    project.run(0, APPLY);
+    project.write("made", "x\n");
     write_tasks(&project, "[]");
     project.run(0, &format!("{APPLY} --prune"));
     assert!(!project.path("made").exists());

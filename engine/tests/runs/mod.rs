@@ -5,6 +5,7 @@
 mod async_jobs;
 mod control_flow;
 mod copied_modes;
+mod deleted_secrets;
 mod destroy;
 mod drift;
 mod generated;
@@ -21,6 +22,7 @@ mod lock;
 mod logging;
 mod originals;
 mod orphans;
+mod outside_secrets;
 mod ownership;
 mod pipelining;
 mod programs;

@@ -173,29 +173,25 @@ fn the_last_apply_is_the_same_on_all_hosts_and_to_selects_another() {
 }
 
 #[test]
-fn without_a_vault_password_secrets_are_kept_only_on_request() {
-    for (opt_in, code, restored) in [("false", 2, "second-secret"), ("true", 0, "first-secret")] {
-        let project = project();
-        let environment = [("ENGINE_UNDO_SECRETS", opt_in)];
-        project.write("a/key", "-----BEGIN PRIVATE KEY-----\nhand-made\n");
-        for secret in ["first-secret", "second-secret"] {
-            let task =
-                conf_task(secret).replace("{copy: {", "{no_log: true, copy: {backup: true, ");
-            write_playbook(
-                &project,
-                "",
-                &[&task, "{file: {path: '{{ root }}/key', state: absent}}"],
-            );
-            project.run_with(0, APPLY, &environment);
-        }
-        let output = project.run_with(code, UNDO, &environment);
-        assert!(!output.contains("-secret"), "{output}");
-        assert_eq!(output.contains("`undo_secrets`"), code == 2, "{output}");
-        assert_eq!(conf_contents(&project), [restored, restored]);
-        for text in ["-secret", "hand-made"] {
-            assert!(!store_contains(&project, text), "{text}");
-        }
+fn without_a_vault_password_the_operators_key_protects_secrets() {
+    let project = project();
+    project.write("a/key", "-----BEGIN PRIVATE KEY-----\nhand-made\n");
+    for secret in ["first-secret", "second-secret"] {
+        let task = conf_task(secret).replace("{copy: {", "{no_log: true, copy: {backup: true, ");
+        write_playbook(&project, "", &[&task, "{file: {path: '{{ root }}/key', state: absent}}"]);
+        project.run(0, APPLY);
     }
+    let output = project.run(0, UNDO);
+    assert!(!output.contains("-secret"), "{output}");
+    assert_eq!(conf_contents(&project), ["first-secret", "first-secret"]);
+    for text in ["-secret", "hand-made"] {
+        assert!(!store_contains(&project, text), "{text}");
+    }
+}
+
+/// Leaves the controller without a place for its key.
+fn prevent_backups_of_secrets(project: &Project) {
+    std::fs::create_dir_all(project.path(".state/engine/key")).unwrap();
 }
 
 #[test]
@@ -203,6 +199,7 @@ fn a_public_key_stays_with_its_private_key_and_temporary_files_stay_gone() {
     let project = project();
     project.write("a/key", "-----BEGIN PRIVATE KEY-----\n");
     project.write("a/key.pub", "old");
+    prevent_backups_of_secrets(&project);
     write_playbook(
         &project,
         "",

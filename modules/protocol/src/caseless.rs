@@ -56,6 +56,14 @@ pub fn find<'a>(text: &str, patterns: impl IntoIterator<Item = &'a str>) -> Vec<
     ranges
 }
 
+/// Returns true unless a range of a text begins or ends inside a word.
+pub fn is_whole_word(text: &str, range: &Range<usize>) -> bool {
+    let is_inside_word = |at: usize| {
+        text[..at].ends_with(char::is_alphanumeric) && text[at..].starts_with(char::is_alphanumeric)
+    };
+    !is_inside_word(range.start) && !is_inside_word(range.end)
+}
+
 /// Replaces each word that contains one of these folded patterns.
 pub fn replace<'a>(
     text: &str,

@@ -25,6 +25,9 @@ pub struct Change {
     /// in its place. The resource's prior state is then unknown, but its final state is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brought_by: Option<String>,
+    /// True if the new content goes where not every user of the host can read it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_private: bool,
 }
 
 /// What a change does to its resource.
@@ -118,6 +121,7 @@ impl Change {
             fields: Vec::new(),
             needed: false,
             brought_by: None,
+            is_private: false,
         }
     }
     /// Adds an attribute that differs.

@@ -13,6 +13,7 @@ pub mod model;
 pub mod name_service;
 pub mod outcome;
 pub mod protection;
+pub mod url_passwords;
 pub mod value;
 pub mod wildcard;
 pub mod wire;

@@ -102,6 +102,73 @@ fn secrets_are_never_shown() {
     });
 }
 
+/// The ways in which a value reaches a playbook without a vault.
+const OUTSIDE_SOURCES: [&str; 5] = [
+    "from_option",
+    "from_options_file",
+    "lookup('file', 'local/text')",
+    "lookup('pipe', 'cat local/output')",
+    "lookup('env', 'FROM_ENVIRONMENT')",
+];
+
+#[test]
+#[ignore = "needs test hosts"]
+fn secrets_without_a_vault_are_not_published_and_can_be_deleted() {
+    let hosts = Hosts::for_test(1, &["git", "cron"]);
+    std::fs::copy(binary_path("engine"), hosts.root(0).join("usr/local/bin/engine")).unwrap();
+    let run = |script: &str| {
+        let output =
+            hosts.run(0, &format!("set -e; mkdir -p /srv/case; cd /srv/case; {script}")).unwrap();
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert!(output.status.success(), "{script}: {text}");
+        text
+    };
+    // The host builds the values, so that no script or program on its disk has them.
+    let set_values = "c=$(printf '%s-' 0ut s1de); export FROM_ENVIRONMENT=${c}environment; \
+        with=\"-e from_option=${c}option -e @local/vars.yaml\"";
+    let mut writes = vec![json!({"file": {"path": "/srv/app", "state": "directory"}})];
+    for (index, source) in OUTSIDE_SOURCES.iter().enumerate() {
+        let text = format!("value = {{{{ {source} }}}}");
+        let path = |module: &str| format!("/srv/app/{module}{index}");
+        let line = |path| json!({"path": path, "line": text, "create": true, "mode": "0600"});
+        writes.extend([
+            json!({"copy": {"dest": path("copy"), "content": text, "mode": "0600"}}),
+            json!({"lineinfile": line(path("line"))}),
+            json!({"lineinfile": line(path("job")), "async": 60, "poll": 0.2}),
+            json!({"blockinfile": {"path": path("block"), "block": text, "create": true, "mode": "0640"}}),
+            json!({"ini_file": {"path": path("ini"), "section": "a", "option": "b", "value": text, "mode": "0600"}}),
+            json!({"cron": {"name": format!("job{index}"), "job": text}}),
+        ]);
+    }
+    writes.push(json!({"copy": {"src": "local/text", "dest": "/srv/app/source", "mode": "0600"}}));
+    let edit = json!({"lineinfile": {"path": "/srv/app/line0", "line": "port = 1"}});
+    let mut deletions = vec![json!({"file": {"path": "/srv/app", "state": "absent"}})];
+    deletions.extend(
+        (0..OUTSIDE_SOURCES.len())
+            .map(|index| json!({"cron": {"name": format!("job{index}"), "state": "absent"}})),
+    );
+    run("mkdir local; echo local/ >.gitignore");
+    for (name, tasks) in [("write", writes), ("edit", vec![edit]), ("delete", deletions)] {
+        let play = json!([{"hosts": "localhost", "gather_facts": false, "tasks": tasks}]);
+        std::fs::write(hosts.root(0).join(format!("srv/case/{name}.json")), play.to_string())
+            .unwrap();
+    }
+
+    let published = run(&format!(
+        "{set_values}; git init -q; git add .; \
+         echo ${{c}}text >local/text; echo ${{c}}output >local/output; echo \"from_options_file: ${{c}}file\" >local/vars.yaml; \
+         engine plan write.json $with --out plan.json --format markdown; cat plan.json; \
+         for format in html json junit; do engine plan write.json $with --format $format; done; \
+         engine apply plan.json $with --report done.html >/dev/null 2>&1; cat done.html"
+    ));
+    assert!(published.contains("/srv/app/line0") && !published.contains("0ut-s1de"), "{published}");
+
+    let search = "grep -rlaF \"$(printf '%s-' 0ut s1de)\" /etc /home /opt /root /run /srv /tmp /usr/local /var /dev/shm 2>/dev/null || true";
+    assert!(run(search).contains("/srv/app/job0"));
+    run("rm -r local; engine apply --yes edit.json; engine apply --yes delete.json");
+    assert_eq!(run(search), "");
+}
+
 /// Passes secrets to modules on one host and searches for leaks.
 fn assert_no_leaks(hosts: &Hosts, index: usize, modules: &[&Value]) {
     let root = hosts.root(index);

@@ -97,6 +97,7 @@ class ActionTest(WorkspaceTest):
     def workflow(self, name: str, code: int = 0, **inputs: str) -> Job:
         """Run the only job of an example workflow that the event starts, on a fresh runner."""
         context = {**self.context(), **{f"inputs.{key}": value for key, value in inputs.items()}, "secrets.SSH_KEY": "private key"}
+        context["secrets.UNDO_KEY"] = "undo key"
         context.update({f"vars.{key}": value for key, value in self.variables.items()})
         workflow = load_yaml(REPOSITORY / ".github/examples" / name)
         (declared,) = (job for job in workflow["jobs"].values() if evaluate(job.get("if", "True"), context))

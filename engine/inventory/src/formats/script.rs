@@ -102,6 +102,7 @@ fn distinct_hosts(groups: &Map) -> IndexSet<String> {
 /// Sets the entries of the dictionary `vars` as host variables that are never rendered.
 fn set_host_variables(host: &str, vars: &Value, builder: &mut InventoryBuilder) {
     for (key, value) in vars.as_map().into_iter().flatten() {
+        language::outside::record_variable(&key.to_string(), value.clone());
         builder.set_host_var(host, &key.to_string(), Var::Data(value.clone()));
     }
 }
@@ -140,6 +141,7 @@ fn add_group(
         builder.add_child(name, &child.to_string(), location);
     }
     for (key, value) in map.get("vars").and_then(Value::as_map).into_iter().flatten() {
+        language::outside::record_variable(&key.to_string(), value.clone());
         builder.set_group_var(name, &key.to_string(), Var::Data(value.clone()));
     }
     Ok(())

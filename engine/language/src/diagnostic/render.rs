@@ -103,7 +103,7 @@ impl Renderer {
         else {
             return label.iter().for_each(|label| self.write_labelled_line(BOLD, "note", label));
         };
-        let line = crate::url_passwords::mask(line);
+        let line = protocol::url_passwords::mask(line);
         let snippet = SnippetLine::new(&line, location.column as usize, location.length as usize);
         let number = location.line.to_string();
         self.write_styled(FRAME, &format!("   {number} |"));

@@ -47,6 +47,9 @@ struct LookupRequest<'a> {
 /// Lookups that read or change state outside the playbook's own files.
 const EXTERNAL_LOOKUPS: [&str; 4] = ["pipe", "lines", "password", "url"];
 
+/// Lookups whose results may come from outside the repository, and are not marked as secret.
+const READING_LOOKUPS: [&str; 6] = ["pipe", "lines", "url", "file", "ini", "csvfile"];
+
 type Lookup = fn(&LookupRequest<'_>) -> std::result::Result<Vec<Value>, Error>;
 
 const LOOKUPS: &[&[(&str, Lookup)]] = &[
@@ -88,6 +91,25 @@ enum Implementation {
 impl Implementation {
     /// Runs the lookup and returns its results.
     fn run(
+        &self,
+        name: &str,
+        request: &LookupRequest<'_>,
+    ) -> std::result::Result<Vec<Value>, Error> {
+        let results = self.call(name, request)?;
+        let short_name = name.rsplit('.').next().unwrap_or(name);
+        if matches!(self, Implementation::User(_)) || READING_LOOKUPS.contains(&short_name) {
+            let names: Vec<String> =
+                request.term_strings().chain([frame::rendered_variables()]).collect();
+            crate::outside::record(
+                format!("lookup {short_name}"),
+                names.join(" "),
+                Value::list(results.clone()),
+            );
+        }
+        Ok(results)
+    }
+
+    fn call(
         &self,
         name: &str,
         request: &LookupRequest<'_>,

@@ -337,7 +337,10 @@ fn scalar(
     let data = match tag {
         None if style == ScalarStyle::Plain => resolve(&text),
         None | Some("!") => Data::Str(text.into()),
-        Some("!vault" | "!vault-encrypted") => Data::Vault(text.into()),
+        Some("!vault" | "!vault-encrypted") => {
+            super::ciphertexts::record(&text);
+            Data::Vault(text.into())
+        }
         Some("!unsafe") => Data::Unsafe(Node::new(location.clone(), Data::Str(text.into()))),
         Some(tag) => match standard_tag_name(tag) {
             Some("str" | "merge") => Data::Str(text.into()),

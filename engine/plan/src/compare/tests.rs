@@ -34,6 +34,7 @@ fn row(fields: Vec<PlannedField>) -> PlannedResult {
         fields,
         needed: false,
         brought_by: None,
+        is_private: false,
     };
     PlannedResult {
         status: Status::Ok,
@@ -140,6 +141,7 @@ fn newer_version_is_accepted_after_a_list_update() {
             fields,
             needed: false,
             brought_by: None,
+            is_private: false,
         }
     };
     let tasks = |changes: Vec<PlannedChange>| vec![PlannedResult { changes, ..row(Vec::new()) }];
@@ -227,6 +229,7 @@ fn change(
         fields: fields.collect(),
         needed: false,
         brought_by: None,
+        is_private: false,
     }
 }
 

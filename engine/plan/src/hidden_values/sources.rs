@@ -1,18 +1,17 @@
 //! The values that a run has read, and that reports must not publish.
 
 use host::ledger::{SESSION_VARIABLES, is_credential_variable};
+use indexmap::IndexSet;
 use language::configuration::setting_list;
 use language::environment::read_variables;
-use language::files::{checkout, inputs};
+use language::files::checkout;
 use language::locks::lock;
+use language::outside::{MAX_TEXT_BYTES, OutsideValue};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
 use std::sync::Mutex;
-
-/// A larger file is data, and not a setting or a project's source.
-const MAX_FILE_BYTES: usize = 1 << 20;
 
 /// The paths and texts of the private files that tasks have read. Like the environment, they are
 /// process-wide.
@@ -26,21 +25,28 @@ pub enum Source {
     Variable(String),
     /// A private file on a host.
     File(String),
+    /// Anything else outside the repository, by its label.
+    Outside(String),
 }
 
 impl fmt::Display for Source {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Source::Variable(name) => write!(f, "env {name}"),
-            Source::File(path) => write!(f, "from {path}"),
+            Source::File(label) | Source::Outside(label) => write!(f, "from {label}"),
         }
     }
 }
 
 impl Source {
     /// Returns the current values. A file may have another one on each host.
-    pub(super) fn values(&self) -> Vec<String> {
+    pub(super) fn values(&self, outside: &IndexSet<OutsideValue>) -> Vec<String> {
         match self {
+            Source::Outside(label) => outside
+                .iter()
+                .filter(|value| value.label == *label)
+                .map(|value| value.text.clone())
+                .collect(),
             Source::Variable(name) => std::env::var(name).into_iter().collect(),
             Source::File(path) => {
                 let files = lock(&PRIVATE_FILES);
@@ -56,7 +62,7 @@ impl Source {
 
 /// Records that a task has returned the content of a private file.
 pub fn record_private_file(path: String, content: &[u8]) {
-    if content.len() <= MAX_FILE_BYTES {
+    if content.len() <= MAX_TEXT_BYTES {
         lock(&PRIVATE_FILES).insert((path, String::from_utf8_lossy(content).into_owned()));
     }
 }
@@ -84,10 +90,20 @@ pub(super) fn secret_variables() -> BTreeSet<(String, bool)> {
     secret_variables.collect()
 }
 
-/// Returns the texts of the project's files that the run has read.
-pub(super) fn project_texts() -> impl Iterator<Item = String> {
-    let is_small = |path: &Path| path.metadata().is_ok_and(|it| it.len() <= MAX_FILE_BYTES as u64);
-    let paths = inputs::recorded_digests().into_keys().filter(move |path| is_small(path));
-    // Skipping a file only hides more.
-    paths.filter_map(|path| std::fs::read_to_string(path).ok())
+/// Returns true if a name of a value from outside the repository suggests a secret.
+pub(super) fn has_secret_name(value: &OutsideValue) -> bool {
+    is_credential_variable(&value.names.replace(['.', '-'], "_"))
+}
+
+/// Returns true for a text that is never secret. A reviewer must see whose key gets access.
+pub(super) fn is_public(value: &OutsideValue) -> bool {
+    let is_key = |line: &str| {
+        let mut words = line.split(' ');
+        words
+            .next()
+            .is_some_and(|kind| ["ssh-", "ecdsa-", "sk-"].iter().any(|it| kind.starts_with(it)))
+            && words.next().is_some_and(|data| data.starts_with("AAAA"))
+    };
+    ["true", "false"].contains(&&*value.text.to_ascii_lowercase())
+        || value.text.trim().lines().all(is_key)
 }

@@ -2,10 +2,26 @@
 //! identify the plan's entries, and are left out.
 
 use crate::document::PlanDocument;
-use crate::{Plan, PlannedChange, PlannedResult};
+use crate::{Plan, PlannedChange, PlannedField, PlannedResult};
+use protocol::kind::Kind;
 use protocol::value::{Map, Value};
+use protocol::withheld::is_metadata;
+use std::collections::HashSet;
 
-type Edit<'e> = &'e mut dyn FnMut(&mut String);
+const EVERYONE_READS: u32 = 0o044;
+
+/// Who can read a text on the host.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    /// Every user: it is a path, its metadata, or the content of an ordinary file.
+    Open,
+    /// It is the content of a private file.
+    Private,
+    Other,
+}
+
+type Edit<'e> = &'e mut dyn FnMut(&mut String, Place);
+type EditText<'e> = &'e mut dyn FnMut(&mut String);
 
 fn rows(plan: &mut Plan) -> impl Iterator<Item = &mut PlannedResult> {
     plan.plays.iter_mut().flat_map(|play| &mut play.tasks).flat_map(|task| task.hosts.values_mut())
@@ -15,20 +31,40 @@ pub(super) fn changes(plan: &mut Plan) -> impl Iterator<Item = &mut PlannedChang
     rows(plan).flat_map(|row| &mut row.changes)
 }
 
+/// Returns the files that are private once all changes are made.
+fn private_files(plan: &mut Plan) -> HashSet<String> {
+    let restricts = |field: &PlannedField| {
+        let mode = field.after.as_str().and_then(|mode| u32::from_str_radix(mode, 8).ok());
+        field.name == "mode" && mode.is_some_and(|mode| mode & EVERYONE_READS != EVERYONE_READS)
+    };
+    // A change that has the content says itself whether that is private.
+    let is_private = |change: &&mut PlannedChange| {
+        change.is_private
+            || change.fields.iter().any(restricts)
+                && change.fields.iter().all(|it| it.name != "content")
+    };
+    changes(plan).filter(is_private).map(|change| change.name.clone()).collect()
+}
+
 /// Edits the names and values of a plan.
 pub(super) fn edit_plan(plan: &mut Plan, edit: Edit<'_>) {
     for play in &mut plan.plays {
-        edit(&mut play.name);
+        edit(&mut play.name, Place::Other);
         for task in &mut play.tasks {
-            edit(&mut task.name);
-            task.role.iter_mut().for_each(&mut *edit);
+            edit(&mut task.name, Place::Other);
+            task.role.iter_mut().for_each(|role| edit(role, Place::Other));
         }
     }
+    let private_files = private_files(plan);
     for change in changes(plan) {
-        edit(&mut change.name);
+        let own = if Kind::of(&change.kind).is_path() { Place::Open } else { Place::Other };
+        let content = if private_files.contains(&change.name) { Place::Private } else { own };
+        edit(&mut change.name, own);
         // Reports decide from the state what a change does.
         for field in change.fields.iter_mut().filter(|field| field.name != "state") {
-            edit(&mut field.name);
+            let place = if is_metadata(&field.name) { Place::Open } else { content };
+            edit(&mut field.name, own);
+            let edit = &mut |text: &mut String| edit(text, place);
             field.before = edit_value(&field.before, edit);
             field.after = edit_value(&field.after, edit);
             if let Some(diff) = &mut field.diff {
@@ -38,14 +74,14 @@ pub(super) fn edit_plan(plan: &mut Plan, edit: Edit<'_>) {
     }
 }
 
-fn edit_diff_line(line: &str, edit: Edit<'_>) -> String {
+fn edit_diff_line(line: &str, edit: EditText<'_>) -> String {
     let Some(text) = line.strip_prefix(['+', '-', ' ']) else { return line.to_owned() };
     let mut text = text.to_owned();
     edit(&mut text);
     line[..1].to_owned() + &text
 }
 
-fn edit_value(value: &Value, edit: Edit<'_>) -> Value {
+fn edit_value(value: &Value, edit: EditText<'_>) -> Value {
     match value {
         Value::Str(text) => {
             let mut text = text.to_string();
@@ -68,6 +104,7 @@ fn edit_value(value: &Value, edit: Edit<'_>) -> Value {
 /// Edits all texts of a saved plan that an apply compares.
 pub(super) fn edit_compared(saved: &mut PlanDocument, edit: Edit<'_>) {
     edit_plan(&mut saved.plan, edit);
+    let edit = &mut |text: &mut String| edit(text, Place::Other);
     for entry in saved.unreported.iter_mut().flatten() {
         edit(&mut entry.action.task);
         edit(&mut entry.action.name);
@@ -76,14 +113,14 @@ pub(super) fn edit_compared(saved: &mut PlanDocument, edit: Edit<'_>) {
 }
 
 /// Edits the texts that are only displayed.
-pub(super) fn edit_messages(plan: &mut Plan, edit: Edit<'_>) {
+pub(super) fn edit_messages(plan: &mut Plan, edit: EditText<'_>) {
     rows(plan).flat_map(|row| &mut row.reason).for_each(&mut *edit);
     changes(plan).flat_map(|change| &mut change.brought_by).for_each(&mut *edit);
     let left = plan.left.iter_mut().flat_map(|left| &mut left.resources);
     plan.warnings.iter_mut().chain(left).for_each(edit);
 }
 
-pub(super) fn edit_document_messages(saved: &mut PlanDocument, edit: Edit<'_>) {
+pub(super) fn edit_document_messages(saved: &mut PlanDocument, edit: EditText<'_>) {
     let verdicts = saved.verdicts.iter_mut().flat_map(|verdict| &mut verdict.messages);
     let undo = saved.undo.iter_mut();
     let undo = undo.flat_map(|undo| undo.unrestored.iter_mut().chain(&mut undo.access_warnings));

@@ -9,6 +9,8 @@ use protocol::value::Value;
 
 /// A shorter value would match by chance.
 pub(super) const MIN_VALUE_BYTES: usize = 6;
+/// A value of at least this size is still recognised as a whole word.
+pub(super) const MIN_SHORT_BYTES: usize = 4;
 const MIN_WORD_BYTES: usize = 8;
 
 /// Returns the value, followed by its other forms. With `includes_words`, those include the words
@@ -36,6 +38,12 @@ pub(super) fn of(value: &str, includes_words: bool) -> Vec<String> {
         |text: &str| !text.contains('\n') && (text.starts_with("-----") || text.ends_with("-----"));
     let is_distinctive = |text: &String| text.len() >= MIN_VALUE_BYTES && !is_boundary(text);
     all.into_iter().filter(|text| text == value || is_distinctive(text)).collect()
+}
+
+/// Returns the lines of a value that are too short for `of`.
+pub(super) fn short_lines(value: &str) -> impl Iterator<Item = String> {
+    let lines = value.lines().map(str::trim);
+    lines.filter(|line| (MIN_SHORT_BYTES..MIN_WORD_BYTES).contains(&line.len())).map(str::to_owned)
 }
 
 /// Returns the characters that depend only on `value` if Base64 encodes it after `offset` other

@@ -161,6 +161,7 @@ mod tests {
             fields: Vec::new(),
             needed: false,
             brought_by: None,
+            is_private: false,
         };
         let row = PlannedResult {
             status,

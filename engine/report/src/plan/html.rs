@@ -150,6 +150,7 @@ mod tests {
             fields,
             needed: false,
             brought_by: None,
+            is_private: false,
         };
         let row = PlannedResult {
             status: Status::Ok,

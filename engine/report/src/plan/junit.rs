@@ -175,6 +175,7 @@ mod tests {
             fields: Vec::new(),
             needed: false,
             brought_by: None,
+            is_private: false,
         };
         let hosts = [
             ("a", row(Status::Ok, false, None, vec![change])),

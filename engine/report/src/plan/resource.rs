@@ -276,6 +276,7 @@ mod tests {
             fields: vec![field],
             needed: false,
             brought_by: None,
+            is_private: false,
         };
         Attributes::of(&change, false)
     }

@@ -12,13 +12,14 @@ use crate::vars::UncertainNames;
 use action_result::{ActionResult, FactOwner};
 use language::confinement::{self, IdentityBuilder};
 use language::diagnostic::{Diagnostic, Kind};
-use language::url_passwords;
 use language::vault::REDACTED;
+use language::vault::Vault;
 use language::yaml::Node;
 use no_log::hide_change;
 use plan::calls::Call;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
 use protocol::change::Change;
+use protocol::url_passwords;
 use protocol::value::{Map, Value, private_keys, python_lines};
 use std::sync::Arc;
 use std::time::Duration;
@@ -546,8 +547,14 @@ impl TaskOutcome {
     }
 
     /// Builds the result for observers, with secrets redacted.
-    pub(crate) fn to_task_result(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
-        redacted_urls::without_url_passwords(self.with_marked_secrets_hidden(elapsed, item))
+    pub(crate) fn to_task_result(
+        &self,
+        vault: &Vault,
+        elapsed: Duration,
+        item: Option<String>,
+    ) -> TaskResult {
+        let result = self.with_marked_secrets_hidden(elapsed, item);
+        redacted_urls::without_url_passwords(disclosure::without_printed_secrets(result, vault))
     }
 
     fn with_marked_secrets_hidden(&self, elapsed: Duration, item: Option<String>) -> TaskResult {

@@ -23,7 +23,7 @@ use crate::apply::module::target::{changed_delegate, empty_delegate_error};
 use crate::apply::module::{abandoned_waves, subject};
 use crate::apply::offline::{self, Reachability};
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
-use crate::apply::outcome::disclosure::apply_diff_keyword;
+use crate::apply::outcome::disclosure::{apply_diff_keyword, record_registered};
 use crate::apply::outcome::{TaskOutcome, UnreportedChange};
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
@@ -262,6 +262,9 @@ fn apply_outcome(
         }
     }
     outcome.ignored &= !run.has_deviated(ctx.host);
+    for (name, result) in &registered {
+        record_registered(name, result);
+    }
     // All hosts get the result of a `run_once` task, including those that left the play and may be
     // in the next one.
     let runs_once = ctx.runs_once();
@@ -322,7 +325,7 @@ fn apply_outcome(
             Ok(Ok(())) => {}
         }
     }
-    let mut result = outcome.to_task_result(elapsed, None);
+    let mut result = outcome.to_task_result(run.templates.vault(), elapsed, None);
     result.seals = ctx.fingerprints(&outcome);
     ctx.emit_unreported_changes(&outcome);
     ctx.record_calls(&outcome);

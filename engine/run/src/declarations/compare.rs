@@ -345,6 +345,7 @@ impl Comparison {
             fields: Vec::new(),
             needed: false,
             brought_by: None,
+            is_private: false,
         };
         let row = PlannedResult {
             changes: vec![change],
@@ -375,6 +376,7 @@ impl Comparison {
                 fields,
                 needed: false,
                 brought_by: None,
+                is_private: false,
             });
         }
         let mut task = empty_task(name, "task", location);

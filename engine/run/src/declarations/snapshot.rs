@@ -295,7 +295,7 @@ impl SnapshotRecorder {
             let (source, groups) = (source.to_string_lossy().into(), inventory.groups_of(name));
             hosts.insert(name.clone(), RecordedHost { source, groups, ..RecordedHost::default() });
         }
-        let environment = HiddenValues::of_environment();
+        let environment = HiddenValues::collect_without_plan();
         let has_secret =
             |text: &str| !vault.secrets_in(text).is_empty() || environment.occur_in(text);
         let mut contents = BTreeMap::new();

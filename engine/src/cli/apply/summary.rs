@@ -89,7 +89,8 @@ pub(super) fn write_html_report(
         env!("CARGO_PKG_VERSION"),
         plan::document::now()
     );
-    let (secrets, mut plan) = (HiddenValues::collect(), plan.clone());
+    let mut plan = plan.clone();
+    let secrets = HiddenValues::collect(&mut plan);
     secrets.hide_in_plan(&mut plan);
     timeline.task_names().for_each(|name| secrets.hide_in_text(name));
     let page = html::Page {

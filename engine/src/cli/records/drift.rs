@@ -98,7 +98,7 @@ impl Drift {
             unverified
         });
         let (mut plan, unknown_hosts) = (recorder.plan(), &unverified.unknown_hosts);
-        HiddenValues::collect().hide_in_plan(&mut plan);
+        HiddenValues::collect(&mut plan).hide_in_plan(&mut plan);
         match self.format {
             Format::Text => {
                 let drift_plan = without_partly_checked(&plan, &unverified, &work_left);

@@ -18,7 +18,7 @@ enum ValueType {
 }
 
 /// A key's environment variable is its name in capitals, after `VARIABLE_PREFIX`.
-const KEYS: [(&str, ValueType); 13] = [
+const KEYS: [(&str, ValueType); 12] = [
     ("ansible_core_version", ValueType::Other),
     ("builtin_modules", ValueType::Other),
     ("ignore_plugin_errors", ValueType::Boolean),
@@ -31,7 +31,6 @@ const KEYS: [(&str, ValueType); 13] = [
     ("strict", ValueType::Boolean),
     ("undo_megabytes", ValueType::Number),
     ("undo_runs", ValueType::Number),
-    ("undo_secrets", ValueType::Boolean),
 ];
 
 impl Config {

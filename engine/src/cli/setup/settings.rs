@@ -174,7 +174,5 @@ fn undo_limits(config: &Config) -> Result<UndoLimits, Vec<Diagnostic>> {
     if let Some(megabytes) = number("ENGINE_UNDO_MEGABYTES", "undo_megabytes")? {
         limits.bytes = u64::from(megabytes) << 20;
     }
-    limits.keeps_secrets =
-        config.flag("ENGINE_UNDO_SECRETS", "engine", "undo_secrets") == Some(true);
     Ok(limits)
 }

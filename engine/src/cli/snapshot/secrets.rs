@@ -26,8 +26,13 @@ pub(super) struct ProjectSecrets {
 }
 
 impl ProjectSecrets {
-    /// Searches the files below `root`, except the fact cache. Warns once if any cannot be decrypted.
-    pub(super) fn find(root: &Path, cache_directory: &Path, vault: &Vault) -> ProjectSecrets {
+    /// Searches the files below `root`, except the fact cache. Fails if any cannot be decrypted, because any
+    /// fact may then be secret.
+    pub(super) fn find(
+        root: &Path,
+        cache_directory: &Path,
+        vault: &Vault,
+    ) -> Result<ProjectSecrets> {
         let mut secrets = ProjectSecrets::default();
         let cache_directory = cache_directory.canonicalize().ok();
         // Links may lead to a directory twice, or in a circle.
@@ -48,12 +53,13 @@ impl ProjectSecrets {
         }
         if let Some(example) = secrets.errors.iter().map(|error| &error.summary).min() {
             let count = pluralize(secrets.errors.len(), "secret");
-            let warning = Diagnostic::input(format!(
-                "the facts were not searched for {count} that cannot be read"
+            let error =
+                Diagnostic::input(format!("the facts may contain {count} that cannot be read"));
+            return Err(Box::new(
+                error.note(example.clone()).hint("pass `--vault-password-file FILE`"),
             ));
-            super::warn(&warning.note(example.clone()).hint("pass `--vault-password-file FILE`"));
         }
-        secrets
+        Ok(secrets)
     }
 
     pub(super) fn occur_in(&self, text: &str) -> bool {

@@ -82,7 +82,7 @@ fn save_plan(
         )?;
         (document.command, document.key) = (command, key);
         rules::annotate(&session, &mut document);
-        HiddenValues::collect().hide_in_saved_plan(&mut document);
+        HiddenValues::collect(&mut document.plan).hide_in_saved_plan(&mut document);
         document.save(path)?;
         Ok(document.plan)
     })?;

@@ -80,8 +80,8 @@ fn imported_facts_have_no_secrets() {
             "ansible_user_gecos": omitted,
         })
     );
-    let output = project.run(0, &format!("{IMPORT} --fact-cache .facts"));
-    assert!(output.contains("not searched for 2 secrets"), "{output}");
+    let output = project.run(1, &format!("{IMPORT} --fact-cache .facts"));
+    assert!(output.contains("may contain 2 secrets"), "{output}");
 }
 
 #[test]

@@ -63,6 +63,7 @@ fn a_link_keeps_its_release_if_the_previous_one_is_gone() {
 fn the_files_of_a_service_stay_together_and_an_unattended_undo_stops() {
     let project = project();
     project.write("a/password", "old");
+    super::prevent_backups_of_secrets(&project);
     let tasks = [
         &conf_task("new"),
         "{copy: {dest: '{{ root }}/user', content: new}, notify: Reload}",

@@ -52,7 +52,9 @@ fn any_vault_password_of_the_run_restores_a_secret_file() {
     }
     std::fs::remove_file(project.path(".state/engine/key")).unwrap();
     assert!(
-        project.run(2, &format!("{UNDO} --vault-id wrong")).contains("pass the vault password")
+        project
+            .run(2, &format!("{UNDO} --vault-id wrong"))
+            .contains("encrypted with the vault password")
     );
     let plan = project.run(0, "undo -i hosts --vault-id theirs --out .state/undo.json");
     project.run(0, "apply .state/undo.json --vault-id theirs");

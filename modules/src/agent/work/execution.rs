@@ -192,7 +192,7 @@ pub(super) fn execute_request(
     let resources = host.take_declared_resources();
     let declaration = host
         .take_tracked()
-        .and_then(|task| task.finish(args, only_reads(find, &request), result.is_err()));
+        .and_then(|task| task.finish(host, args, only_reads(find, &request), result.is_err()));
     records.journal.set_next_declaration(declaration.clone().filter(|_| live));
     declaration.into_iter().for_each(|declaration| records.ledger.push(declaration));
     add_result(find, host, &request, result, suspended_plan.as_ref(), &mut response);

@@ -371,6 +371,11 @@ fn with_recursion_check<T>(name: &str, f: impl FnOnce() -> T) -> Result<T, Box<D
     result
 }
 
+/// Returns the names of the variables that are being rendered.
+pub(crate) fn rendered_variables() -> String {
+    VARIABLE_STACK.with_borrow(|names| names.join(" "))
+}
+
 /// Returns the error for a variable that refers to itself, with the cycle.
 fn recursion_error(name: &str) -> Diagnostic {
     let names = VARIABLE_STACK.with_borrow(Clone::clone);

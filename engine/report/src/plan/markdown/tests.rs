@@ -32,6 +32,7 @@ fn plan(hosts: &[String], diff: &str) -> Plan {
         fields: vec![field, mode],
         needed: false,
         brought_by: None,
+        is_private: false,
     };
     let row = PlannedResult {
         status: Status::Ok,

@@ -24,6 +24,7 @@ fn change(
         fields: fields.iter().map(field).collect(),
         needed: false,
         brought_by: None,
+        is_private: false,
     }
 }
 

@@ -38,7 +38,8 @@ pub(super) fn follow(
         for line in &mut output.lines {
             // A terminal shows these lines without `-v`, so the secrets of other hosts count too.
             let is_secret = run.templates.vault().is_secret_output(line);
-            *line = if is_secret { REDACTED.into() } else { redactor.shown_line(line) };
+            let shown = if is_secret { REDACTED.into() } else { redactor.shown_line(line) };
+            *line = run.templates.vault().mask_loaded_values(&shown);
         }
         run.observer.notice(&Notice::Output { host: host.clone(), output });
     }))

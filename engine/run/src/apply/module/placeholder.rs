@@ -10,13 +10,13 @@ use crate::apply::run::argument_roles::CONTENT_ARGUMENTS;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::secret_arguments::has_secret_key;
 use crate::vars::HostScope;
-use language::url_passwords;
 use plan::event::Status;
 use playbook::{SECRET_NAME_PARTS, controller_actions};
 use protocol::change::{Action, Change, Field, PartialContent};
 use protocol::kind::Kind;
 use protocol::model::format1::read_text;
 use protocol::model::text::{NOT_SHOWN, Text};
+use protocol::url_passwords;
 use protocol::value::{Map, Value, private_keys};
 
 /// The text arguments that are shown for a module that is not built in. Any other may be secret.

@@ -4,10 +4,10 @@
 use crate::apply::context::TaskContext;
 use crate::apply::run::argument_roles::SUBJECT_ARGUMENTS;
 use crate::vars::HostScope;
-use language::url_passwords;
 use language::yaml::Node;
 use playbook::controller_actions::{self, Trait};
 use protocol::model::text::{Gap, Text};
+use protocol::url_passwords;
 use protocol::value::Map;
 
 /// Returns only the argument that names the task's subject: the path, name or command line that it

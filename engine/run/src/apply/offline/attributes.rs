@@ -5,10 +5,10 @@ use crate::apply::module::http;
 use crate::declarations::{Attribute, Declaration};
 use crate::vars::HostScope;
 use language::confinement::IdentityBuilder;
-use language::url_passwords;
 use protocol::arguments::{Argument, ArgumentType, FromValue};
 use protocol::model::format1::read_text;
 use protocol::model::text::{Gap, Text};
+use protocol::url_passwords;
 use protocol::value::{Map, Value, private_keys};
 use std::sync::Arc;
 

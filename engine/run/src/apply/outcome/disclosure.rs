@@ -2,7 +2,8 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use plan::event::TaskResult;
+use language::vault::Vault;
+use plan::event::{Status, TaskResult};
 use plan::hidden_values::record_private_file;
 use protocol::change::Change;
 use protocol::value::{Map, Value, private_keys};
@@ -14,6 +15,7 @@ pub(crate) fn apply_diff_keyword(changes: &mut [Change], diff: Option<bool>) {
     match diff {
         Some(false) => changes.iter_mut().for_each(withheld::withhold_content),
         Some(true) => {
+            changes.iter_mut().for_each(|change| change.is_private = false);
             for field in changes.iter_mut().flat_map(|change| &mut change.fields) {
                 field.before = field.before.disclosed().clone();
                 field.after = field.after.disclosed().clone();
@@ -34,6 +36,43 @@ pub(crate) fn record_private_content(returns: &mut Map) {
         text("source").into(),
         decoded.as_deref().unwrap_or(text("content").as_bytes()),
     );
+}
+
+/// Keeps what a program or a server has answered out of reports, if the playbook treats it as a secret.
+pub(crate) fn record_registered(name: &str, result: &Value) {
+    let items = result.get("results").and_then(Value::as_list).unwrap_or_default();
+    for result in items.iter().chain([result]) {
+        for answer in ["stdout", "json"].iter().filter_map(|key| result.get(*key)) {
+            language::outside::record_variable(name, answer.clone());
+        }
+    }
+}
+
+/// Masks the vault values that a host has printed. The result that later tasks use stays as it is.
+pub(crate) fn without_printed_secrets(mut result: TaskResult, vault: &Vault) -> TaskResult {
+    if !vault.has_printed_values() {
+        return result;
+    }
+    // The message of a failure may quote only a part of a line.
+    let is_failure = result.status == Status::Failed;
+    let mask = |text: &str| vault.mask_printed_values(text, is_failure);
+    result.value = map_strings(&result.value, &mask);
+    let messages = result.message.iter_mut().chain(&mut result.hint).chain(&mut result.warnings);
+    messages.for_each(|text| *text = mask(text));
+    result.problem = result.problem.map(|it| Arc::new(Arc::unwrap_or_clone(it).map_messages(mask)));
+    result
+}
+
+fn map_strings(value: &Value, convert: &dyn Fn(&str) -> String) -> Value {
+    let convert_value = |value: &Value| map_strings(value, convert);
+    match value {
+        Value::Str(text) => convert(text).into(),
+        Value::List(items) => Value::list(items.iter().map(convert_value)),
+        Value::Map(map) => {
+            map.iter().map(|(key, it)| (key.clone(), convert_value(it))).collect::<Map>().into()
+        }
+        other => other.clone(),
+    }
 }
 
 /// Removes private keys from a result's changes and messages.

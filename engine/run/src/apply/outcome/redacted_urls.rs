@@ -2,8 +2,8 @@
 //! fingerprints use the real values.
 
 use language::diagnostic::Diagnostic;
-use language::url_passwords::{redact_in_place, redact_sides, redact_value};
 use plan::event::TaskResult;
+use protocol::url_passwords::{redact_in_place, redact_sides, redact_value};
 use std::sync::Arc;
 
 pub(crate) fn without_url_passwords(mut result: TaskResult) -> TaskResult {

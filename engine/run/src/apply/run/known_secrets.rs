@@ -118,9 +118,6 @@ fn mark_secrets(value: &Value, secrets: &Redaction) -> Value {
 
 /// Returns true if `text` contains `word` as a whole word, however short it is.
 fn contains_word(text: &str, word: &str) -> bool {
-    let is_boundary = |neighbour: Option<char>| neighbour.is_none_or(|c| !c.is_alphanumeric());
-    text.match_indices(word).any(|(at, _)| {
-        is_boundary(text[..at].chars().next_back())
-            && is_boundary(text[at + word.len()..].chars().next())
-    })
+    text.match_indices(word)
+        .any(|(at, _)| protocol::caseless::is_whole_word(text, &(at..at + word.len())))
 }

@@ -12,12 +12,12 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use language::diagnostic::Result;
 use language::locks::lock;
-use language::url_passwords;
 use language::vault::{REDACTED, Redaction, Vault};
 use playbook::SECRET_NAME_PARTS;
 use protocol::caseless;
 use protocol::change::{Change, Field};
 use protocol::kind::Kind;
+use protocol::url_passwords;
 use protocol::value::{Map, Value};
 use protocol::wire::{Response, Status};
 use public_text::PublicText;
@@ -30,6 +30,9 @@ use std::sync::{Arc, Mutex};
 const PROGRAM_ARGUMENTS: [&str; 4] = ["_raw_params", "cmd", "argv", "stdin"];
 /// Return values that contain a program's output.
 const OUTPUT_KEYS: [&str; 4] = ["stdout", "stderr", "stdout_lines", "stderr_lines"];
+/// Return values with text that a program or a server has written.
+const PRINTED_KEYS: [&str; 8] =
+    ["stdout", "stderr", "module_stdout", "module_stderr", "msg", "content", "json", "status"];
 /// Return values that may repeat a program's command line.
 const COMMAND_KEYS: [&str; 2] = ["cmd", "msg"];
 /// Internal arguments that stand for content of the controller.
@@ -221,6 +224,23 @@ impl Redactor {
         }
     }
 
+    /// Finds the values of the run's vaults in what a host has printed, so that results can mask them.
+    pub(crate) fn record_printed_values(&self, response: &Response, vault: &Vault) {
+        let is_public = |value: &str| self.public.contains_folded(&caseless::fold(value));
+        let record = |text: &str| vault.record_printed_values(text, &is_public);
+        let record_returns = |returns: &Map| {
+            let outputs = PRINTED_KEYS.iter().filter_map(|key| returns.get(*key));
+            outputs.for_each(|output| for_each_string(output, &record));
+        };
+        record_returns(&response.returns);
+        response.warnings.iter().for_each(|warning| record(warning));
+        if let Status::Failed(failure) = &response.status {
+            record(&failure.message);
+            failure.hint.iter().for_each(|hint| record(hint));
+            record_returns(&failure.returns);
+        }
+    }
+
     /// Redacts the secrets in an action's result or error.
     pub(crate) fn redact_result(&self, result: Result<ActionResult>) -> Result<ActionResult> {
         if self.is_empty() {
@@ -384,6 +404,15 @@ impl Redactor {
             Value::Map(map) => map.iter().map(|(k, v)| (mark(k), mark(v))).collect::<Map>().into(),
             other => other.clone(),
         }
+    }
+}
+
+fn for_each_string(value: &Value, visit: &dyn Fn(&str)) {
+    match value {
+        Value::Str(text) if !text.is_empty() => visit(text),
+        Value::List(items) => items.iter().for_each(|item| for_each_string(item, visit)),
+        Value::Map(map) => map.values().for_each(|item| for_each_string(item, visit)),
+        _ => {}
     }
 }
 

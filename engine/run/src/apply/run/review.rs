@@ -147,7 +147,7 @@ impl Reviewer<'_> {
             ..ActionResult::ok(protocol::value::Map::default())
         };
         let outcome = TaskOutcome { hidden: self.hidden, ..TaskOutcome::of(result, "") };
-        let mut result = outcome.to_task_result(Duration::ZERO, None);
+        let mut result = outcome.to_task_result(self.run.templates.vault(), Duration::ZERO, None);
         result.seals = self
             .run
             .options

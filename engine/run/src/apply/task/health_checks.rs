@@ -172,7 +172,7 @@ fn repeat<'a>(
             return Ok(assignments);
         }
         let summary = format!("not started, because the check `{}` no longer passes", info.name);
-        let cause = outcome.to_task_result(Duration::ZERO, None).message;
+        let cause = outcome.to_task_result(ctx.run.templates.vault(), Duration::ZERO, None).message;
         let error = cause.into_iter().fold(Diagnostic::input(summary), Diagnostic::note);
         Err(Box::new(error.at(&task.place).hint(
             "if a host is down, repair it with `engine apply --limit HOST`, and then apply to all hosts",

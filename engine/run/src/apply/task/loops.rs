@@ -154,9 +154,11 @@ impl TaskContext<'_> {
                     }
                 };
             failure_ignored |= outcome.ignored && outcome.status == Status::Failed;
-            let result = Arc::new(
-                outcome.to_task_result(elapsed, Some(label.unwrap_or_else(|| "None".into()))),
-            );
+            let result = Arc::new(outcome.to_task_result(
+                self.run.templates.vault(),
+                elapsed,
+                Some(label.unwrap_or_else(|| "None".into())),
+            ));
             let reported_label = outcome.last_result.as_ref().and_then(|_| result.item.clone());
             if !self.is_repeated_check {
                 self.run.observer.observe(&Event::ItemDone {

@@ -320,13 +320,17 @@ impl TaskContext<'_> {
             return;
         }
         let (task, host) = (self.task_info.clone(), self.host.to_owned());
-        let mut result = outcome.to_task_result(Duration::ZERO, None);
+        let mut result = outcome.to_task_result(self.run.templates.vault(), Duration::ZERO, None);
         result.seals = self.fingerprints(outcome);
         let result = Arc::new(result);
         self.emit_unreported_changes(outcome);
         self.run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.clone() });
         for item in items.iter().filter(|_| outcome.is_loop_result) {
-            let result = Arc::new(item.to_task_result(Duration::ZERO, item.delegate.clone()));
+            let result = Arc::new(item.to_task_result(
+                self.run.templates.vault(),
+                Duration::ZERO,
+                item.delegate.clone(),
+            ));
             self.run.observer.observe(&Event::ItemDone {
                 task: task.clone(),
                 host: host.clone(),

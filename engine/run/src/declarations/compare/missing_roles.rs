@@ -54,6 +54,7 @@ impl Comparison {
             fields: versions.map(version).into_iter().collect(),
             needed: false,
             brought_by: None,
+            is_private: false,
         };
         let certainty = Certainty::Unknown("depends on another version of a missing role".into());
         let row = PlannedResult { changes: vec![change], ..empty_row(&certainty) };

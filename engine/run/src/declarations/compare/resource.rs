@@ -437,7 +437,7 @@ fn planned_change(
         declaration.resource.kind_name().to_owned(),
         declaration.shown_name.as_ref().unwrap_or(&declaration.resource.name).clone(),
     );
-    PlannedChange { action, kind, name, fields, needed: false, brought_by: None }
+    PlannedChange { action, kind, name, fields, needed: false, brought_by: None, is_private: false }
 }
 
 /// Names an attribute in the header of its diff, which would otherwise read like a file's content.

@@ -127,9 +127,11 @@ impl Files<'_> {
             )?;
             change = change.field("content", shown_before, after);
             // A task that restricts the mode shows that the text should not have been readable.
-            let is_private = old.is_some()
+            change.is_private = !has_only_hash
+                && (old.is_some() || !desired.packed)
                 && (is_private_mode(attributes.mode, None) || self.host.is_private_file(&resolved));
-            self.host.withhold_private_text(&mut change, is_private && !has_only_hash);
+            let was_private = change.is_private && old.is_some();
+            self.host.withhold_private_text(&mut change, was_private);
             if edited_lines.is_some() {
                 change
                     .fields

@@ -100,7 +100,8 @@ impl Host {
                     false => Entry::File(Content::of(encoding::to_raw_bytes(text))),
                 };
                 let is_new = self.files().stat_followed(path)?.is_none() && !text.trim().is_empty();
-                let mode = is_new.then_some(Mode::Bits(0o644));
+                let mode =
+                    is_new.then_some(Mode::Bits(if self.writes_secret { 0o600 } else { 0o644 }));
                 self.files().converge(
                     path,
                     &DesiredPath {
@@ -144,6 +145,7 @@ impl Host {
             encoding::escape_for_display(text),
         );
         // Only its owner can read a crontab.
+        change.is_private = true;
         self.withhold_private_text(&mut change, true);
         self.record_change(change);
         if !self.is_live() {

@@ -81,10 +81,6 @@ impl EnvironmentValues {
         EnvironmentValues(found)
     }
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     pub(super) fn has_credential(&self) -> bool {
         self.0.iter().any(|(name, _)| is_credential_variable(name))
     }

@@ -154,7 +154,12 @@ impl<'r> RunActivity<'r> {
                 Some(activity) if activity.is_declared && id.part.is_some() => {
                     containers.find(host, deployment, id).map(|found| {
                         entry.content = found.and_then(|found| found.text()).map(|text| {
-                            RecordedContent::of_text(&text, entry.secret || entry.omits_text)
+                            RecordedContent::of_text(
+                                &text,
+                                entry.secret
+                                    || entry.omits_text
+                                    || protocol::url_passwords::is_in(&text),
+                            )
                         });
                         entry.content.is_some()
                     })

@@ -407,7 +407,7 @@ fn update_entry(
     entry.secret = finding.secret || entry.secret && !finding.sets_content;
     entry.hides_diff =
         declaration.task.hides_diff || entry.hides_diff && id.is_path() && !finding.sets_content;
-    entry.omits_text = declaration.has_environment_values && id.part.is_some();
+    entry.omits_text = declaration.omits_text && id.part.is_some();
     entry.absent = finding.absent;
     if finding.secret_components.is_some() || entry.secret_components.is_none() {
         entry.name.clone_from(&finding.name);

@@ -39,7 +39,7 @@ impl Precondition {
         let result = (modules.run)(host, &request.module, &request.args);
         let changes = host.finish_module_run();
         let declaration =
-            host.take_tracked().and_then(|task| task.finish(&request.args, false, false));
+            host.take_tracked().and_then(|task| task.finish(host, &request.args, false, false));
         host.restore_plan(overlay);
         if request.is_live() {
             host.memory.clear_plan_state();

@@ -342,8 +342,9 @@ impl RunLog {
             .take_missing_privilege()
             .filter(|_| !request.is_live())
             .map_or(result, |failure| Err(failure.into()));
-        self.declarations
-            .extend(host.take_tracked().and_then(|task| task.finish(&request.args, true, false)));
+        self.declarations.extend(
+            host.take_tracked().and_then(|task| task.finish(host, &request.args, true, false)),
+        );
         let status = status_of(result, request.is_live());
         if request.is_live() && matches!(status, Status::Done) {
             for (orphan, kept) in orphans.iter().zip(&results) {

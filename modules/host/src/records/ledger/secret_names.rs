@@ -52,6 +52,13 @@ fn secrets_in<'s>(text: &str, secrets: &'s [String]) -> Vec<&'s str> {
     found.iter().copied().filter(|secret| !is_rendered_path(secret)).collect()
 }
 
+/// Masks these secrets, and the passwords in URLs.
+fn mask_all(text: &str, secrets: &[String]) -> String {
+    let mut masked = caseless::replace(text, secrets_in(text, secrets), MASK);
+    protocol::url_passwords::redact_in_place(&mut masked);
+    masked
+}
+
 impl TaskSecrets {
     /// Returns true if the task has `diff: false`.
     pub fn hides_diff(&self) -> bool {
@@ -60,12 +67,12 @@ impl TaskSecrets {
 
     /// Masks the secrets in content or in a message.
     pub(super) fn mask(&self, text: &str) -> String {
-        caseless::replace(text, secrets_in(text, self.texts.as_deref().unwrap_or_default()), MASK)
+        mask_all(text, self.texts.as_deref().unwrap_or_default())
     }
 
     /// Masks the secrets from which a name may be derived.
     pub(super) fn mask_name(&self, name: &str) -> String {
-        caseless::replace(name, secrets_in(name, &self.in_names), MASK)
+        mask_all(name, &self.in_names)
     }
 
     /// Returns true if a text contains a secret, or its task has `no_log`.

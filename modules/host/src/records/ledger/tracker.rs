@@ -1,5 +1,7 @@
 //! Collects the resources that a task declares or changes, while its module runs.
 
+mod private_text;
+
 use super::encoding::{digest, file_stamp, size_and_mtime};
 use super::environment_values::{EnvironmentValues, is_credential_variable};
 use super::ids::{named_id, part_id};
@@ -20,6 +22,7 @@ use protocol::kind::Kind;
 use protocol::ledger::TaskOwner;
 use protocol::model::resource::{FilePartKind, ResourceId};
 use protocol::outcome::ModuleError;
+use protocol::url_passwords;
 use protocol::value::{Map, Value, private_keys};
 use protocol::wire::Request;
 use serde::{Deserialize, Serialize};
@@ -56,9 +59,9 @@ pub struct Declaration {
     /// to the module registry.
     #[serde(default)]
     pub(super) writes_companion_files: bool,
-    /// True if its arguments have values from the controller's environment.
-    #[serde(default)]
-    pub(super) has_environment_values: bool,
+    /// True if the text of its file parts must not be recorded, although it is not marked as secret.
+    #[serde(default, rename = "has_environment_values")]
+    pub(super) omits_text: bool,
 }
 
 /// The state in which a task found one resource, and what it changed.
@@ -158,7 +161,7 @@ pub fn tracked_task(
             .any(|(name, value)| private_keys::is_in(value) || is_credential_variable(name));
         declaration.has_secrets = record.secret || has_key;
         declaration.task = TaskRecord {
-            name: record.name.clone(),
+            name: url_passwords::redact(&record.name).into_owned(),
             role: Some(request.recording.role.clone().unwrap_or_default()),
             source: request
                 .recording
@@ -224,6 +227,7 @@ impl TrackedTask {
 
     /// Returns the task's record of a resource other than a path, adding it on first use.
     fn named_finding(&mut self, kind: &str, name: &str, existed: bool) -> &mut Finding {
+        let name = &*url_passwords::redact(name);
         let id = named_id(kind, name);
         self.findings
             .entry(id.clone())
@@ -273,7 +277,14 @@ impl TrackedTask {
 
     /// Completes the declaration once the module has returned. `is_read_only` is true for modules
     /// that declare nothing.
-    pub fn finish(self, args: &Map, is_read_only: bool, failed: bool) -> Option<Declaration> {
+    pub fn finish(
+        mut self,
+        host: &mut Host,
+        args: &Map,
+        is_read_only: bool,
+        failed: bool,
+    ) -> Option<Declaration> {
+        let has_private_text = self.hide_private_text(host, args);
         let TrackedTask {
             mut declaration,
             mut environment_values,
@@ -341,7 +352,7 @@ impl TrackedTask {
             .find_map(|name| args.get(*name))
             .map(|path| digest(path.to_string()));
         declaration.task.args = declaration
-            .omit_environment_values(args, &environment_values)
+            .public_arguments(args, &environment_values, has_private_text)
             .and_then(|args| recorded_arguments(&declaration, args, &secrets));
         declaration.task.has_unrecorded_source = traits.sets_whole_content
             && policy::bool_argument(args, "remote_src") == Some(true)
@@ -352,21 +363,6 @@ impl TrackedTask {
 }
 
 impl Declaration {
-    /// Returns the arguments that may be recorded; `None` if the task would then mean something else.
-    fn omit_environment_values(&mut self, args: &Map, values: &EnvironmentValues) -> Option<Map> {
-        let mut public = args.clone();
-        if values.is_empty() {
-            return Some(public);
-        }
-        public.retain(|_, value| !values.occur_in(value));
-        self.has_environment_values = public.len() < args.len();
-        let variable_count = self.task.environment.len();
-        self.task.environment.retain(|(_, value)| !values.occur_in(&Value::str(value)));
-        let is_whole =
-            !self.has_environment_values && self.task.environment.len() == variable_count;
-        (is_whole || self.task.check == DriftCheck::StateOnly).then_some(public)
-    }
-
     /// Adds an entry for each file that the task has edited without declaring which line or block
     /// it manages, so that prune can report the edit.
     fn add_unlocated_edits(&mut self, args: &Map) {

@@ -235,7 +235,10 @@ impl HostHistory {
         for stored in self.runs_with_undo_data().filter(|stored| runs.contains(&stored.id)) {
             let Some(host) = stored.host.as_ref().filter(|_| stored.has_changes) else { continue };
             keys.0.extend(run.team_keys(&stored.id, host).0);
-            if stored.has_personal_key {
+            if !stored.key_owners.is_empty() {
+                keys.0.extend(run.personal_undo_key(&stored.id, host).0);
+            }
+            if stored.has_stretched_key {
                 keys.0.extend(run.personal_key(&stored.id, host).0);
             }
         }

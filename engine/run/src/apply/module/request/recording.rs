@@ -128,6 +128,7 @@ impl ModuleCall<'_> {
         }
         record_private_content(&mut response.returns);
         decisions.redactor.redact_response(&mut response);
+        decisions.redactor.record_printed_values(&response, ctx.run.templates.vault());
         // The values of a `no_log` task may legitimately appear elsewhere.
         if !scope.hidden && !response.changes.is_empty() {
             ctx.run.host_secrets.remember_arguments(ctx.host, &decisions.redactor);

@@ -129,6 +129,7 @@ fn resolve_prompt(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<V
         )?,
         _ => value,
     };
+    language::outside::record_variable(name, value.clone());
     lock(&prompts.answers).insert(key, value.clone());
     Ok(value)
 }

@@ -154,9 +154,9 @@ impl Run {
         let is_recorded = self.mode.is_apply() && self.options.destroy.is_none();
         let project = self.options.project.clone().filter(|_| is_recorded)?;
         let mut keys = self.team_keys(self.undo_id(), host);
-        let has_team_key = !keys.0.is_empty();
-        if self.options.undo_limits.keeps_secrets {
-            keys.0.extend(self.personal_key(self.undo_id(), host).0);
+        let key_owner = keys.0.is_empty().then(remote::user_at_machine);
+        if key_owner.is_some() {
+            keys = self.personal_undo_key(self.undo_id(), host);
         }
         let recording = UndoRecording::new(
             TaskOwner { project, host: host.to_owned() },
@@ -167,7 +167,7 @@ impl Run {
         )
         .with_rollout(Rollout { waves, wait_ms: self.records.waits.longest_ms() });
         let recording = recording.with_only_recorded_tasks(self.compiler.has_only_recorded_tasks());
-        Some(recording.with_keys(keys, has_team_key).with_inventory(self.inventory_id().clone()))
+        Some(recording.with_keys(keys, key_owner).with_inventory(self.inventory_id().clone()))
     }
 
     /// Makes a host keep undo data for a request.

@@ -35,6 +35,11 @@ impl RecordKeys {
         RecordKeys(passwords.iter().flat_map(derive).collect())
     }
 
+    /// Derives the key for the run with this ID from a random key, which nobody can guess.
+    pub fn from_random_key(key: &[u8], run: &str) -> RecordKeys {
+        RecordKeys(blake3::derive_key("engine undo data", &[key, run.as_bytes()].concat()).into())
+    }
+
     /// Returns keys that reveal nothing about those of other hosts.
     #[must_use]
     pub fn for_host(&self, host: &str) -> RecordKeys {

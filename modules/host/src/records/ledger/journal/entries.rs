@@ -121,7 +121,8 @@ impl FinishedStep {
             affects_access: response.affects_access,
             is_guarded: response.is_guarded,
         };
-        let is_redacted = step.key.is_empty() && secret_results::redact(&mut stored_response);
+        let is_redacted = step.key.is_empty()
+            && secret_results::redact(&mut stored_response.returns, &mut stored_response.status);
         // Without its response, the entry still preserves the step's declaration across a reboot.
         let answer = wire::frames::encode(&stored_response)
             .ok()

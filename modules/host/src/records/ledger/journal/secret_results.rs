@@ -1,6 +1,5 @@
 //! Removes secrets from a result that the journal cannot encrypt.
 
-use super::entries::StoredResponse;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use protocol::value::{Map, Value, private_keys};
@@ -10,9 +9,9 @@ use protocol::wire::Status;
 const CONTENT_RETURNS: [&str; 5] = ["stdout", "stdout_lines", "stderr", "stderr_lines", "content"];
 
 /// Redacts a response, and returns true if it had secrets.
-pub(super) fn redact(response: &mut StoredResponse) -> bool {
-    let mut has_secrets = redact_returns(&mut response.returns);
-    if let Status::Failed(failure) = &mut response.status {
+pub(super) fn redact(returns: &mut Map, status: &mut Status) -> bool {
+    let mut has_secrets = redact_returns(returns);
+    if let Status::Failed(failure) = status {
         has_secrets |= redact_returns(&mut failure.returns);
     }
     has_secrets

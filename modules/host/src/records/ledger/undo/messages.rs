@@ -18,14 +18,11 @@ pub struct UndoLimits {
     pub runs: usize,
     /// The total size.
     pub bytes: u64,
-    /// If true, the previous content of secret files and password hashes is kept even without a
-    /// vault password.
-    pub keeps_secrets: bool,
 }
 
 impl Default for UndoLimits {
     fn default() -> UndoLimits {
-        UndoLimits { runs: 10, bytes: 256 << 20, keeps_secrets: false }
+        UndoLimits { runs: 10, bytes: 256 << 20 }
     }
 }
 
@@ -39,9 +36,9 @@ pub struct UndoRecording {
     pub(super) limits: UndoLimits,
     #[serde(default)]
     pub(super) keys: RecordKeys,
-    /// True if `keys` come from vault passwords, which teammates have too.
+    /// The operator whose own key `keys` is. `None` if they come from vault passwords.
     #[serde(default)]
-    pub(super) has_team_key: bool,
+    pub(super) key_owner: Option<String>,
     #[serde(default)]
     pub(super) inventory: Vec<String>,
     /// Unlike the other fields, this one differs between the requests of a run.
@@ -75,7 +72,7 @@ impl UndoRecording {
             is_undo,
             limits,
             keys: RecordKeys::default(),
-            has_team_key: false,
+            key_owner: None,
             inventory: Vec::new(),
             rollout: Rollout::default(),
             began_on_resume: false,
@@ -103,8 +100,8 @@ impl UndoRecording {
 
     /// Sets the keys that encrypt previous contents.
     #[must_use]
-    pub fn with_keys(self, keys: RecordKeys, has_team_key: bool) -> UndoRecording {
-        UndoRecording { keys, has_team_key, ..self }
+    pub fn with_keys(self, keys: RecordKeys, key_owner: Option<String>) -> UndoRecording {
+        UndoRecording { keys, key_owner, ..self }
     }
 
     pub(in crate::records::ledger) fn is_undo(&self) -> bool {
@@ -139,8 +136,12 @@ pub struct StoredRun {
     pub ends: Vec<RunEnd>,
     /// The host's name at the time, from which its keys were derived. Earlier releases omit it.
     pub host: Option<String>,
-    /// True if the run had `undo_secrets`, and so used its operator's key.
-    pub has_personal_key: bool,
+    /// The operators, as `USER@MACHINE`, whose own keys it has used for lack of a vault password.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub key_owners: BTreeSet<String>,
+    /// True if a release up to 0.4.0 has used its operator's key, which it derived like a password.
+    #[serde(rename = "has_personal_key", skip_serializing_if = "std::ops::Not::not")]
+    pub has_stretched_key: bool,
     /// The sources of its inventory; empty if unknown.
     pub inventory: Vec<String>,
     /// How it was paced. Earlier releases omit this.

@@ -232,9 +232,10 @@ impl Restorer<'_> {
         store::read_content(directories, hash, &self.request.context.keys)
             .or_else(|| self.history.packed_content(hash))
             .ok_or_else(|| {
-                if self.is_encrypted(state) {
-                    return "its previous content is encrypted; pass the vault password of that run"
-                    .into();
+                if let Some(key) = self.required_key(state) {
+                    return Obstacle::Reason(format!(
+                        "its previous content is encrypted with {key}"
+                    ));
                 }
                 history
                     .unsaved_reason
@@ -244,8 +245,8 @@ impl Restorer<'_> {
             })
     }
 
-    fn is_encrypted(&self, state: &Fields) -> bool {
-        store::is_encrypted(&self.history.run_directories, field(state, CONTENT_FIELD))
+    fn required_key(&self, state: &Fields) -> Option<String> {
+        store::required_key(&self.history.run_directories, field(state, CONTENT_FIELD))
     }
 
     /// Fails if `engine_protect` forbids removing a resource.

@@ -5,7 +5,7 @@ use crate::records::ledger::model::Ledger;
 use crate::records::ledger::storage;
 use crate::records::secret_files::original_of_backup;
 use rustix::fs::{Mode, OFlags};
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::io::Read;
 use std::path::Path;
 
@@ -17,6 +17,32 @@ const MAX_LEDGER_BYTES: u64 = 64 << 20;
 pub(super) fn has_private_key(content: &[u8]) -> bool {
     let text = String::from_utf8_lossy(content);
     PRIVATE_KEY_MARKERS.iter().any(|marker| text.contains(marker))
+}
+
+/// Returns true if an edit removes text instead of only adding or replacing some: between two lines that
+/// it keeps, there are fewer lines or fewer words than before.
+pub(super) fn deletes_text(old: &[u8], new: &[u8]) -> bool {
+    let (old, new) = (String::from_utf8_lossy(old), String::from_utf8_lossy(new));
+    let added = unshared_text(&new, &old);
+    unshared_text(&old, &new).iter().any(|(after_line, (lines, words))| {
+        added.get(after_line).is_none_or(|added| added.0 < *lines || added.1 < *words)
+    })
+}
+
+/// Counts the lines and words of `text` that `other` lacks, by the shared line that they follow.
+fn unshared_text<'t>(text: &'t str, other: &str) -> HashMap<&'t str, (usize, usize)> {
+    let shared: HashSet<&str> = other.lines().collect();
+    let (mut counts, mut last_shared) = (HashMap::<_, (usize, usize)>::new(), "");
+    for line in text.lines().filter(|line| !line.trim().is_empty()) {
+        if shared.contains(line) {
+            last_shared = line;
+        } else {
+            let words = line.split(|c: char| c.is_whitespace() || "=:,;\"'".contains(c));
+            let count = counts.entry(last_shared).or_default();
+            *count = (count.0 + 1, count.1 + words.filter(|word| !word.is_empty()).count());
+        }
+    }
+    counts
 }
 
 /// The secret files in the ledgers that have been read.
@@ -72,4 +98,27 @@ fn read_ledger_of(host: &mut Host, uid: u32) -> Option<Ledger> {
     let mut bytes = Vec::new();
     file.take(MAX_LEDGER_BYTES).read_to_end(&mut bytes).ok()?;
     serde_json::from_slice(&bytes).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_edit_that_loses_text_is_a_deletion() {
+        let old = "user = me\ntoken = abc\nport = 1\n";
+        for (new, expected) in [
+            ("", true),
+            ("user = me\nport = 1\n", true),
+            ("user = me\ntoken =\nport = 1\n", true),
+            ("user = me\ntoken = ''\nport = 1\n", true),
+            ("user = me\nport = 1\nlog = on\n", true),
+            ("user = me\nport = 2 # the one that is free\n", true),
+            ("user = me\ntoken = abc\nport = 2\n", false),
+            ("# new\nport = 1\nuser = me\ntoken = abc\n", false),
+            ("user = you\ntoken = def\nport = 2\n", false),
+        ] {
+            assert_eq!(deletes_text(old.as_bytes(), new.as_bytes()), expected, "{new}");
+        }
+    }
 }

@@ -1,6 +1,8 @@
 //! The undo data on disk: `undo/OWNER/RUN/` holds `run.json`, `changes.jsonl`, and previous
 //! contents in files named by their digests, or in packs.
 
+mod private_backups;
+
 use super::messages::{RunEnd, StoredRun, UndoRecording};
 use super::model::Record;
 use super::pack::{MAX_PACKED_BYTES, PackWriter};
@@ -16,7 +18,7 @@ use crate::records::ledger::source::may_be_same_inventory;
 use crate::state_files::store;
 use formats::digest;
 use protocol::ledger::TaskOwner;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
@@ -98,7 +100,7 @@ fn update_run_metadata(
             run.has_only_recorded_tasks = recording.has_only_recorded_tasks;
             run.host = Some(recording.owner.host.clone());
         }
-        run.has_personal_key |= recording.limits.keeps_secrets;
+        run.key_owners.extend(recording.key_owner.clone());
         run.began_on_resume |= recording.began_on_resume;
         run.rollout.merge(&recording.rollout);
         change(run);
@@ -265,9 +267,28 @@ fn encrypted_path(directory: &Path, hash: &str) -> PathBuf {
     directory.join(format!("{hash}.{ENCRYPTED_EXTENSION}"))
 }
 
-/// Returns true if one of these runs has encrypted the content with this digest.
-pub(super) fn is_encrypted(directories: &[PathBuf], hash: &str) -> bool {
-    directories.iter().any(|directory| encrypted_path(directory, hash).exists())
+/// Returns what is needed to decrypt the content with this digest, if one of these runs has encrypted it.
+pub(super) fn required_key(directories: &[PathBuf], hash: &str) -> Option<String> {
+    directories.iter().find(|directory| encrypted_path(directory, hash).exists())?;
+    // A run that deletes a secret also encrypts the backups of earlier runs.
+    let runs = directories.iter().map(|directory| read_run_metadata(directory));
+    let (mut owners, mut has_team_key) = (BTreeSet::new(), false);
+    for run in runs.filter(|run| run.has_changes) {
+        has_team_key |= run.key_owners.is_empty();
+        owners.extend(run.key_owners.iter().map(|owner| format!("the key of {owner}")));
+    }
+    let team = has_team_key.then(|| "the vault password of that run".to_owned());
+    Some(team.into_iter().chain(owners).collect::<Vec<_>>().join(" or "))
+}
+
+/// How a backup is stored.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Storage {
+    /// In clear, possibly in a pack.
+    Public,
+    /// In clear, in a file of its own, so that it can be encrypted later.
+    Private,
+    Encrypted,
 }
 
 /// Returns the content with this digest from any of these runs, unless it is missing or damaged.
@@ -298,6 +319,7 @@ pub(super) struct UndoLogWriter {
     directory: PathBuf,
     log: File,
     pack: PackWriter,
+    private: private_backups::State,
     /// True once this writer has raised the run's version.
     has_raised_version: bool,
     /// The size of this run's data.
@@ -338,6 +360,7 @@ impl UndoLogWriter {
             directory,
             log,
             pack: PackWriter::default(),
+            private: private_backups::State::default(),
             has_raised_version: false,
             run_bytes,
             earlier_runs,
@@ -395,24 +418,6 @@ impl UndoLogWriter {
         Ok(())
     }
 
-    /// Encrypts the saved content of a resource if it turns out to be secret, or deletes it for lack
-    /// of a key.
-    pub(super) fn protect_if_secret(
-        &mut self,
-        resource: &Resource,
-        is_secret: impl Fn(&str) -> bool,
-    ) -> Result<(), String> {
-        let Some(hash) = self.backed_up.get(resource).cloned().flatten() else { return Ok(()) };
-        let path = self.directory.join(&hash);
-        // The content is encrypted already, or was not kept.
-        let Ok(content) = fs::read(&path) else { return Ok(()) };
-        if !is_secret(&String::from_utf8_lossy(&content)) {
-            return Ok(());
-        }
-        fs::remove_file(&path).map_err(|error| cannot_write(&path, &error))?;
-        if self.recording.keys.0.is_empty() { Ok(()) } else { self.save(&hash, content, true) }
-    }
-
     /// Keeps content under its digest.
     ///
     /// # Errors
@@ -421,9 +426,9 @@ impl UndoLogWriter {
         &mut self,
         hash: &str,
         content: Vec<u8>,
-        encrypts: bool,
+        storage: Storage,
     ) -> Result<(), String> {
-        let (path, content) = if encrypts {
+        let (path, content) = if storage == Storage::Encrypted {
             let encrypted = self.recording.keys.encrypt(content);
             (
                 encrypted_path(&self.directory, hash),
@@ -435,7 +440,7 @@ impl UndoLogWriter {
         let size = content.len() as u64;
         // A task may reveal that content is secret, which must then be deleted. An undo has no tasks.
         let is_packed = self.recording.is_undo
-            && !encrypts
+            && storage == Storage::Public
             && content.len() <= MAX_PACKED_BYTES
             && self.backed_up.len() > MAX_UNPACKED_CONTENTS;
         let is_saved = if is_packed {

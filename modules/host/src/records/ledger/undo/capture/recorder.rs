@@ -13,7 +13,7 @@ use crate::records::ledger::undo::model::{
 use crate::records::ledger::undo::observe::{MAX_FILE_BYTES, Observation, ObserveOptions, observe};
 use crate::records::ledger::undo::resource::{Resource, ServiceManager};
 use crate::records::ledger::undo::secrecy::has_private_key;
-use crate::records::ledger::undo::store::UndoLogWriter;
+use crate::records::ledger::undo::store::{Storage, UndoLogWriter};
 use crate::records::secret_files::original_of_backup;
 use crate::services::systemd::full_unit_name;
 use new_directory::NewDirectory;
@@ -31,8 +31,6 @@ use std::path::{Path, PathBuf};
 const MAX_TREE_ENTRIES: usize = 10_000;
 
 const MAX_EDITED_BYTES: usize = 64 << 10;
-
-const OTHERS_READ: u32 = 0o004;
 
 const PASSWORD_FILES: [&str; 4] = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/gshadow-"];
 
@@ -53,7 +51,7 @@ const UNSUPPORTED_REASON: &str = "undo does not support this kind of change";
 const GENERATED_KEY_REASON: &str = "a generated key cannot be created again";
 
 const SECRET_REASON: &str =
-    "the previous content may be secret, and is kept only with a vault password or `undo_secrets`";
+    "the previous content may be secret, and the controller could not store a key";
 
 /// The recording of one request.
 pub(super) struct Capture {
@@ -92,6 +90,8 @@ pub(super) struct Watched {
     pub(super) before: State,
     /// True if a module has reported a change to it.
     pub(super) must_differ: bool,
+    /// True if it has content that not every user could read.
+    is_private: bool,
 }
 
 impl Capture {
@@ -255,7 +255,8 @@ impl Recorder<'_> {
         }
         if state.is_none() && self.capture.new_directory.is_logged(&resource) {
             self.writer.backed_up.entry(resource.clone()).or_default();
-            let watched = Watched { resource, options, before: None, must_differ: false };
+            let watched =
+                Watched { resource, options, before: None, must_differ: false, is_private: false };
             return self.capture.watched.push(watched);
         }
         let hash = state.as_ref().and_then(|state| state.get(CONTENT_FIELD));
@@ -269,11 +270,19 @@ impl Recorder<'_> {
         if is_first {
             self.writer.backed_up.insert(resource.clone(), hash.cloned());
         }
-        let recording = &self.writer.recording;
-        let encrypts = is_secret || recording.has_team_key && !is_world_readable(&resource, &state);
+        let is_private = hash.is_some() && self.is_private(&resource);
+        let has_key = !self.writer.recording.keys.0.is_empty();
+        let storage = match (is_secret || is_private, has_key) {
+            (false, _) => Storage::Public,
+            (true, false) => Storage::Private,
+            (true, true) => Storage::Encrypted,
+        };
+        if let Some(hash) = hash.filter(|_| is_secret && is_first) {
+            self.writer.mark_secret(hash);
+        }
         let unsaved_reason = match (hash.filter(|_| is_first), content) {
             (None, _) => None,
-            _ if is_secret && recording.keys.0.is_empty() => Some(SECRET_REASON.to_owned()),
+            _ if is_secret && !has_key => Some(SECRET_REASON.to_owned()),
             (Some(_), None) => Some(format!(
                 "the previous content was unreadable or larger than {} MiB",
                 MAX_FILE_BYTES >> 20
@@ -281,11 +290,9 @@ impl Recorder<'_> {
             (Some(_), Some(content)) if content.len() as u64 > self.writer.bytes_left() => {
                 Some(OVER_LIMIT_REASON.to_owned())
             }
-            (Some(hash), Some(content)) => self
-                .writer
-                .save(hash, content, encrypts)
-                .err()
-                .inspect(|why| self.capture.warn(why)),
+            (Some(hash), Some(content)) => {
+                self.writer.save(hash, content, storage).err().inspect(|why| self.capture.warn(why))
+            }
         };
         // An undo must not keep or show the new content either.
         let is_secret = is_secret || self.host.writes_secret;
@@ -300,7 +307,18 @@ impl Recorder<'_> {
             handlers: self.capture.handlers.clone(),
             is_dangling: is_link && !to_path(&resource.id.name).exists(),
         });
-        self.capture.watched.push(Watched { resource, options, before, must_differ: false });
+        self.capture.watched.push(Watched {
+            resource,
+            options,
+            before,
+            must_differ: false,
+            is_private,
+        });
+    }
+
+    fn is_private(&mut self, resource: &Resource) -> bool {
+        let path = resource.id.path();
+        path.map_or(resource.kind() == Some(Kind::Crontab), |path| self.host.is_private_file(&path))
     }
 
     /// Returns true if a resource's content may be secret. A user's content is the password hash.
@@ -356,13 +374,18 @@ impl Recorder<'_> {
     /// Records the new state of a watched resource.
     pub(super) fn record_new_state(
         &mut self,
-        Watched { resource, options: detail, before, must_differ }: Watched,
+        Watched { resource, options: detail, before, must_differ, is_private }: Watched,
     ) {
         let label = resource.label();
         let Observation { mut state, content } = match observe(self.host, &resource, detail) {
             Ok(observation) => observation,
             Err(error) => return self.add_error(&label, &error),
         };
+        if is_private
+            && let Err(why) = self.writer.settle_private_backup(&resource, content.as_deref())
+        {
+            self.capture.warn(&why);
+        }
         if self.capture.new_directory.confirm(&resource, &state) {
             return;
         }
@@ -545,12 +568,6 @@ impl Recorder<'_> {
             }
         }
     }
-}
-
-/// Returns false for a crontab, and for a file that not all users may read.
-fn is_world_readable(resource: &Resource, state: &State) -> bool {
-    let mode = state.as_ref().and_then(|state| u32::from_str_radix(field(state, "mode"), 8).ok());
-    resource.kind() != Some(Kind::Crontab) && mode.is_none_or(|mode| mode & OTHERS_READ != 0)
 }
 
 fn has_moved_home(before: &Fields, after: &Fields) -> bool {

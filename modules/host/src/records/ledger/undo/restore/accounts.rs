@@ -1,5 +1,6 @@
 //! Restores users and groups.
 
+use super::Obstacle;
 use super::{RestoreResult, Restorer, bool_field, require_fully_restored};
 use crate::accounts::{Ageing, DesiredGroup, DesiredUser};
 use crate::files::encoding;
@@ -166,10 +167,8 @@ impl Restorer<'_> {
             ..DesiredUser::default()
         };
         self.host.accounts().converge_user(name, &desired)?;
-        if hash.is_err() {
-            return Err(
-                "restoring its password needs the run's vault password or `undo_secrets`".into()
-            );
+        if let Err(Obstacle::Reason(why)) = hash {
+            return Err(Obstacle::Reason(format!("its password is not restored: {why}")));
         }
         require_fully_restored(&target)
     }

@@ -280,7 +280,7 @@ impl<'a> Restorer<'a> {
         // The restored text may have been public even if the current text is not.
         let was_public = matches!(desired.mode, Some(Mode::Bits(mode)) if !is_private_mode(mode, acl.as_deref()))
             && !self.host.is_private_path(path)
-            && (history.is_secret || !self.is_encrypted(wanted));
+            && (history.is_secret || self.required_key(wanted).is_none());
         let source = if was_public { TextSource::Task } else { TextSource::PrivateFile };
         self.host.set_text_source(source, history.hides_diff);
         let restored = xattr_fields::decode(wanted, |name| history.has_field(name));

@@ -1,6 +1,6 @@
 //! Finds passwords in URLs, which are secret wherever they come from.
 
-use protocol::value::{Map, SECRET_PLACEHOLDER, UNKNOWN_PLACEHOLDER, Value};
+use crate::value::{Map, SECRET_PLACEHOLDER, UNKNOWN_PLACEHOLDER, Value};
 use std::borrow::Cow;
 use std::collections::HashSet;
 use std::ops::Range;
@@ -120,13 +120,13 @@ pub fn redact_in_place(text: &mut String) {
 }
 
 /// Replaces each character of a password with `*`, so that columns keep their positions.
-pub(crate) fn mask(text: &str) -> Cow<'_, str> {
+pub fn mask(text: &str) -> Cow<'_, str> {
     replace(text, |password| "*".repeat(password.chars().count()))
 }
 
 /// Returns a function that redacts the old side of a change to `after`. A line in which only the
 /// password changes still differs afterwards.
-pub(crate) fn previous_redactor(after: &str) -> impl Fn(&str) -> String {
+pub fn previous_redactor(after: &str) -> impl Fn(&str) -> String {
     let lines: HashSet<&str> = after.lines().collect();
     let redacted_lines: HashSet<String> = after.lines().map(|line| redact(line).into()).collect();
     move |before| {
