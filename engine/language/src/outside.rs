@@ -9,6 +9,7 @@ use crate::locks::lock;
 pub use files::record_playbook;
 use indexmap::IndexSet;
 use protocol::value::Value;
+use std::path::PathBuf;
 use std::sync::{LazyLock, Mutex};
 
 /// A larger text is data, and not a setting or a project's source.
@@ -37,8 +38,7 @@ pub struct OutsideValue {
 pub struct Texts {
     /// Those that the repository does not show.
     pub outside: IndexSet<OutsideValue>,
-    /// The contents of the repository's files.
-    pub repository: Vec<String>,
+    repository: Vec<PathBuf>,
 }
 
 /// Records a variable from the command line, a prompt or a program.
@@ -51,10 +51,11 @@ pub fn record(label: String, names: String, value: Value) {
     lock(&RECEIVED).insert((label, names, value));
 }
 
-/// Returns the texts that this process has read so far.
-pub fn texts() -> Texts {
+/// Returns the texts that this process has read so far. A run may copy thousands of files to hosts, so such a
+/// file is included only if `includes_copy` accepts its label and text.
+pub fn texts(includes_copy: &dyn Fn(&str, &str) -> bool) -> Texts {
     let mut texts = Texts::default();
-    files::add_texts(&mut texts);
+    files::add_texts(&mut texts, includes_copy);
     for (label, names, value) in lock(&RECEIVED).iter() {
         let (label, names, text) = (label.clone(), names.clone(), String::new());
         let whole = OutsideValue { label, names, text, is_private: false, is_document: false };
@@ -64,6 +65,11 @@ pub fn texts() -> Texts {
 }
 
 impl Texts {
+    /// Returns the contents of the repository's files. Skipping one only hides more.
+    pub fn repository(&self) -> impl Iterator<Item = String> {
+        self.repository.iter().filter_map(|path| files::read_text(path))
+    }
+
     /// Adds the strings and numbers in a value, except those that are redacted anyway.
     fn add_members(&mut self, whole: &OutsideValue, value: &Value) {
         match value {

@@ -24,9 +24,10 @@ use protocol::withheld::{NOT_SHOWN, is_metadata};
 use serde::{Deserialize, Serialize};
 pub use sources::{Source, record_private_file};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use texts::Place;
+pub use texts::is_open_mode;
 use traces::{MIN_SHORT_BYTES, MIN_VALUE_BYTES};
 
 /// A text that a saved plan replaces with a placeholder.
@@ -162,34 +163,47 @@ impl HiddenValues {
 
     /// Collects the values that this process has read so far, and that `plan` must not show.
     pub fn collect(plan: &mut Plan) -> HiddenValues {
-        let mut private_text = IndexSet::new();
+        let (mut private_text, mut shown_lines) = (IndexSet::new(), HashSet::new());
         texts::edit_plan(plan, &mut |text, place| {
             if place == Place::Private {
                 private_text.insert(text.clone());
             }
         });
-        HiddenValues::collect_for(&Vec::from_iter(private_text).join("\n"))
+        for field in texts::changes(plan).flat_map(|change| &change.fields) {
+            let diff =
+                field.diff.iter().flat_map(|diff| diff.lines()).filter_map(|line| line.get(1..));
+            shown_lines.extend(
+                diff.chain(field.after.as_str().unwrap_or_default().lines()).map(str::to_owned),
+            );
+        }
+        let is_shown = |_: &str, text: &str| {
+            text.lines().any(|line| !line.is_empty() && shown_lines.contains(line))
+        };
+        HiddenValues::collect_from(
+            outside::texts(&is_shown),
+            &Vec::from_iter(private_text).join("\n"),
+        )
     }
 
     /// Collects the values that may be secret wherever they go.
     pub fn collect_without_plan() -> HiddenValues {
-        HiddenValues::collect_for("")
+        HiddenValues::collect_from(outside::texts(&|_, _| false), "")
     }
 
-    fn collect_for(private_text: &str) -> HiddenValues {
-        let outside::Texts { outside, repository } = outside::texts();
+    fn collect_from(texts: outside::Texts, private_text: &str) -> HiddenValues {
+        let outside = &texts.outside;
         let files = sources::private_files().into_iter().map(Source::File);
         let mut others: Vec<Trace> =
-            files.flat_map(|it| Trace::of_source(&it, true, &outside)).collect();
-        others.extend(Trace::of_outside_values(&outside, private_text));
+            files.flat_map(|it| Trace::of_source(&it, true, outside)).collect();
+        others.extend(Trace::of_outside_values(outside, private_text));
         let others = HiddenValues::new(others);
         // What the repository shows needs no hiding.
-        let searched = repository.iter().filter(|_| !others.traces.is_empty());
-        let declared: BTreeSet<usize> = searched.flat_map(|text| others.find(text)).collect();
+        let mut declared = BTreeSet::new();
+        if !others.traces.is_empty() {
+            declared.extend(texts.repository().flat_map(|text| others.find(&text)));
+        }
         let mut all: Vec<Trace> = (sources::secret_variables().into_iter())
-            .flat_map(|(name, is_read)| {
-                Trace::of_source(&Source::Variable(name), is_read, &outside)
-            })
+            .flat_map(|(name, is_read)| Trace::of_source(&Source::Variable(name), is_read, outside))
             .collect();
         let others = others.traces.into_iter().enumerate();
         all.extend(others.filter(|(at, _)| !declared.contains(at)).map(|(_, trace)| trace));
@@ -220,7 +234,10 @@ impl HiddenValues {
         let fingerprinter = Fingerprinter::new(saved.key.as_str());
         let sources: IndexSet<&Source> = saved.hidden.iter().map(|it| &it.source).collect();
         let needs_outside = sources.iter().any(|source| matches!(source, Source::Outside(_)));
-        let outside = if needs_outside { outside::texts().outside } else { IndexSet::new() };
+        let is_listed =
+            |label: &str, _: &str| sources.contains(&&Source::Outside(label.to_owned()));
+        let outside =
+            if needs_outside { outside::texts(&is_listed).outside } else { IndexSet::new() };
         let current =
             sources.into_iter().flat_map(|source| Trace::of_source(source, true, &outside));
         let current: HashMap<String, Trace> =

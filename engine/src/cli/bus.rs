@@ -104,7 +104,7 @@ pub(super) fn run_worker(options: BusOptions, served_hosts: ServedHosts) -> Comm
         move || eprint(&format!("`{name}` waits for controllers\n"))
     };
     runtime()?
-        .block_on(serve(WorkerOptions { address, name, served_hosts: served_hosts }, on_ready))
+        .block_on(serve(WorkerOptions { address, name, served_hosts }, on_ready))
         .map_err(|error| vec![*error])?;
     Ok(EXIT_DONE)
 }

@@ -205,6 +205,7 @@ impl Diff {
         // Rules judge only what needs no assumption.
         assumed.into_iter().for_each(|found| found.add_to(&mut document));
         document.totals = document.plan.totals();
+        hide_extra_vars(&self.playbook.extra_vars, &mut document.plan);
         // The other formats include the warnings.
         if self.show.is_text() {
             for warning in &document.plan.warnings {
@@ -275,4 +276,15 @@ fn may_run_code_from(repository: &Path, source: &str) -> bool {
         part.is_symlink() && is_inside(&Path::new(".").join(part.parent().unwrap_or(Path::new(""))))
     });
     is_executable && (is_inside(&path) || is_inside(&directory) || crosses_symlink)
+}
+
+/// Hides the values of `-e` that may be secret. Nothing else from outside the repository enters a diff.
+fn hide_extra_vars(options: &[String], plan: &mut plan::Plan) {
+    for option in options {
+        // Parsing records the values. The evaluation has reported any error.
+        let _ = run::vars::parse_extra_vars(option, &language::vault::Vault::default());
+    }
+    if !options.is_empty() {
+        plan::hidden_values::HiddenValues::collect(plan).hide_in_plan(plan);
+    }
 }

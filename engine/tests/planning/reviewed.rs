@@ -100,10 +100,11 @@ fn edited_plan_is_refused_before_any_change() {
     assert!(site.read("out").ends_with("PermitRootLogin no\n"));
 }
 
-/// `tests/released/0.1.0-fde092d` contains a plan written by the first release.
+/// `tests/released/0.1.0-fde092d` contains a plan written by the first release. It hides the mode and owner of a
+/// `no_log` task's file, which a plan must show.
 #[test]
 #[ignore = "needs root"]
-fn released_plans_are_applied() {
+fn a_plan_of_the_first_release_opens_and_is_stale() {
     let site = Site::new("");
     let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/0.1.0-fde092d");
     for name in ["out", "templates"] {
@@ -121,19 +122,9 @@ fn released_plans_are_applied() {
     site.write("plan.json", &plan.replace("[site]", &site.path().display().to_string()));
     let (code, output) = site.shell("chmod 644 out/there; umask 022; engine show plan.json");
     assert!(code == 0 && !output.contains("warning"), "{output}");
-    let edited = site.read("plan.json").replace("+host=b", "+host=c");
-    site.write("edited.json", &edited);
-    let (code, output) = site.shell("engine apply --yes edited.json");
-    assert!(code == 5 && !site.path().join("out/b").exists(), "{output}");
-    std::fs::remove_dir_all(site.path().join("out/a")).unwrap();
-    site.write("out/there", &std::fs::read_to_string(from.join("there")).unwrap());
-    let (code, output) = site.shell("chmod 644 out/there; engine apply --yes plan.json");
-    assert_eq!(code, 0, "{output}");
-    assert_eq!(site.read("out/b/settings"), "port=8080\nhost=b\nlast=ü\n");
-    assert_eq!(
-        (site.read("out/a/seen"), site.read("out/a/counted")),
-        ("port=8080\nhost=a\nlast=ü\n".into(), "once\n".into())
-    );
+    let (code, output) = site.shell("engine apply --yes plan.json");
+    assert!(code == 5 && output.contains("from an earlier release"), "{output}");
+    assert!(!site.path().join("out/a").exists() && !site.path().join("out/b").exists());
 }
 
 #[test]

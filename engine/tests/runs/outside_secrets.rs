@@ -103,6 +103,26 @@ fn a_private_source_is_hidden_unless_git_tracks_it() {
 }
 
 #[test]
+fn a_diff_hides_the_same_options() {
+    for (mode, is_shown) in [("0644", true), ("0600", false), ("u=rw,go=", false)] {
+        let project = project("plain", mode);
+        let site = project.lines("site.yaml").join("\n");
+        project.write("site.yaml", "- {hosts: localhost, gather_facts: false, tasks: []}");
+        let script = "git add . && git -c user.name=a -c user.email=a@example.org commit -qm base";
+        let mut git = std::process::Command::new("sh");
+        assert!(git.args(["-c", script]).current_dir(project.path("")).status().unwrap().success());
+        project.write("site.yaml", site);
+        let options =
+            format!("-i localhost, site.yaml --base HEAD --format markdown -e plain={SECRET}");
+        let comment = project.run(0, &format!("diff {options}"));
+        assert!(
+            comment.contains("+port = 80") && comment.contains(SECRET) == is_shown,
+            "{comment}"
+        );
+    }
+}
+
+#[test]
 fn a_changed_value_is_not_applied() {
     let project = project("lookup('pipe', 'cat local/open')", "0600");
     publish(&project, "");

@@ -189,17 +189,11 @@ fn without_a_vault_password_the_operators_key_protects_secrets() {
     }
 }
 
-/// Leaves the controller without a place for its key.
-fn prevent_backups_of_secrets(project: &Project) {
-    std::fs::create_dir_all(project.path(".state/engine/key")).unwrap();
-}
-
 #[test]
 fn a_public_key_stays_with_its_private_key_and_temporary_files_stay_gone() {
     let project = project();
     project.write("a/key", "-----BEGIN PRIVATE KEY-----\n");
     project.write("a/key.pub", "old");
-    prevent_backups_of_secrets(&project);
     write_playbook(
         &project,
         "",
@@ -211,6 +205,7 @@ fn a_public_key_stays_with_its_private_key_and_temporary_files_stay_gone() {
         ],
     );
     project.run(0, APPLY);
+    std::fs::remove_file(project.path(".state/engine/key")).unwrap();
     let output = project.run(2, UNDO);
     assert!(
         output.contains("a private key that is not reverted") && !output.contains("leftover"),

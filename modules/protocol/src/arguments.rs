@@ -176,7 +176,7 @@ pub fn reject_unknown(
                 message: format!("`{module}` has no argument `{key}`"),
                 argument: Some(key),
                 hint,
-                ansible_message: ansible_message,
+                ansible_message,
             });
         }
     }
@@ -226,7 +226,7 @@ pub fn require_mandatory(
     let message = format!("`{module}` needs the argument `{first}`");
     missing.sort_unstable();
     let ansible_message = Some(format!("missing required arguments: {}", missing.join(", ")));
-    Err(ArgumentError { argument: None, message, hint: None, ansible_message: ansible_message })
+    Err(ArgumentError { argument: None, message, hint: None, ansible_message })
 }
 
 /// Rejects a task that specifies none of these arguments. As in Ansible, `null` counts as
@@ -244,7 +244,7 @@ pub fn require_any_of(
     }
     let message = format!("`{module}` needs one of the arguments {}", one_of.join(", "));
     let ansible_message = Some(format!("one of the following is required: {}", one_of.join(", ")));
-    Err(ArgumentError { argument: None, message, hint: None, ansible_message: ansible_message })
+    Err(ArgumentError { argument: None, message, hint: None, ansible_message })
 }
 
 /// Checks only that single-valued arguments are among their allowed choices. Use it if the other

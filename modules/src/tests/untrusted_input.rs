@@ -104,7 +104,7 @@ fn targets() -> Vec<Target> {
     let frames = [
         encode(&ToAgent::Run(Box::new(request))),
         encode(&ToAgent::Stop),
-        encode(&FromAgent::Done(response.into())),
+        encode(&FromAgent::Done(response)),
     ];
     let frames = frames.into_iter().flat_map(|frame| {
         let frame = frame.expect("encoded");

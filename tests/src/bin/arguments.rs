@@ -30,7 +30,8 @@ fn main() -> ExitCode {
 }
 
 fn run(cli: &Cli) -> Result<bool, Failure> {
-    let output = Command::new(binary_path("engine")).args(["modules", "--json"]).output()?;
+    let output =
+        Command::new(binary_path("engine")).args(["modules", "--format", "json"]).output()?;
     let modules: Vec<Value> = serde_json::from_slice(&output.stdout)?;
     let is_selected = |m: &&Value| {
         cli.modules.is_empty() || cli.modules.iter().any(|name| m["name"] == name.as_str())

@@ -167,7 +167,8 @@ fn arguments_of<'n>(module: &str, native: &'n NativeModules) -> Option<&'n BTree
 }
 
 fn native_modules() -> Result<NativeModules, Failure> {
-    let output = Command::new(binary_path("engine")).args(["modules", "--json"]).output()?;
+    let output =
+        Command::new(binary_path("engine")).args(["modules", "--format", "json"]).output()?;
     let modules: Vec<Value> = serde_json::from_slice(&output.stdout)?;
     let names = |value: &Value| {
         value

@@ -75,8 +75,10 @@ fn secrets_are_never_shown() {
     let count = 2;
     let hosts = Hosts::for_test(count, &["strace", "git"]);
     let home = tempfile::tempdir().unwrap();
-    let known =
-        Program::engine(["modules", "--json"], home.path(), home.path()).run().expect_exit(0).out;
+    let known = Program::engine(["modules", "--format", "json"], home.path(), home.path())
+        .run()
+        .expect_exit(0)
+        .out;
     let known: Vec<Value> = serde_json::from_str(&known).unwrap();
     let mut known: Vec<&Value> = known
         .iter()

@@ -96,7 +96,7 @@ const PACKAGES: &str = r#"cd "$(mktemp -d)" && for p in demo-one demo-two; do mk
 /// differ; any other file in the undo store is a leftover.
 const STATUS_SCRIPT: &str = "for i in $(seq 30); do { systemctl list-units --no-legend 'run-*.service'; ls -A /var/lib/engine/runs; } | grep -q . || break; sleep 1; done; \
     dpkg --audit; ls /var/lib/dpkg/updates; dpkg-query -W 'demo-*'; systemctl is-active app; \
-    find /var/lib/engine /run/engine -type f | grep -vE '/undo/.*/([0-9a-f]{64}|changes.jsonl|ownership.json|run.json)$'; \
+    find /var/lib/engine /run/engine -type f | grep -vE '/undo/.*/([0-9a-f]{64}(.enc)?|changes.jsonl|ownership.json|run.json)$'; \
     ls -A /tmp | grep engine; ls /usr/sbin | grep policy; true";
 
 /// Paths that inherently differ between runs.

@@ -253,8 +253,8 @@ class Plan(ActionTest):
         self.assertIn("::error::Unknown command aply", self.action(code=1, command="aply").log)
         self.assertIn("::error::Invalid environment", self.action(code=1, environment="a --> b").log)
         self.assertEqual(self.github.api.requests, [])
-        for command in ("comment", "approval"):
-            self.assertIn("requires a workflow_run event", self.action(code=1, command=command).log)
+        for command, event in (("comment", "workflow_run"), ("approval", "workflow_dispatch")):
+            self.assertIn(f"requires a {event} event", self.action(code=1, command=command).log)
 
 
 class Comments(ActionTest):

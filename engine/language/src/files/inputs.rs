@@ -5,7 +5,7 @@
 //! templates and lookups.
 
 use formats::digest;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex, PoisonError};
@@ -16,6 +16,9 @@ pub type Inputs = BTreeMap<PathBuf, String>;
 
 /// Unsorted, because comparing paths would take longer than hashing a small file.
 static INPUTS: LazyLock<Mutex<HashMap<PathBuf, String>>> = LazyLock::new(Mutex::default);
+
+/// The inputs that have been read into memory, as opposed to being only copied to hosts.
+static EVALUATED: LazyLock<Mutex<HashSet<PathBuf>>> = LazyLock::new(Mutex::default);
 
 /// Maximum size in bytes of a file that is read into memory: a playbook, variables file, template
 /// or lookup source. Files that are only copied to hosts may be larger.
@@ -44,6 +47,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, error));
     }
     crate::offline::record_read(path);
+    EVALUATED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned());
     record_digest(path, digest::content_hash(&bytes));
     Ok(bytes)
 }
@@ -69,4 +73,10 @@ pub fn recorded_digests() -> Inputs {
 
 pub(super) fn all_digests() -> HashMap<PathBuf, String> {
     INPUTS.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+/// Returns the resolved paths of the files that [`read`] has returned.
+pub(crate) fn evaluated_files() -> HashSet<PathBuf> {
+    let paths = EVALUATED.lock().unwrap_or_else(PoisonError::into_inner);
+    paths.iter().filter_map(|path| path.canonicalize().ok()).collect()
 }

@@ -127,19 +127,27 @@ fn settings_in(text: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-pub(super) fn add_texts(texts: &mut Texts) {
-    let project = Project::read();
+pub(super) fn read_text(path: &Path) -> Option<String> {
+    path.metadata().ok().filter(|file| file.len() <= MAX_TEXT_BYTES as u64)?;
+    Some(String::from_utf8_lossy(&std::fs::read(path).ok()?).into_owned())
+}
+
+pub(super) fn add_texts(texts: &mut Texts, includes_copy: &dyn Fn(&str, &str) -> bool) {
+    let (project, evaluated) = (Project::read(), inputs::evaluated_files());
     for path in inputs::recorded_digests().into_keys() {
-        let is_small = path.metadata().is_ok_and(|file| file.len() <= MAX_TEXT_BYTES as u64);
-        let Some(resolved) = path.canonicalize().ok().filter(|_| is_small) else { continue };
-        let Ok(bytes) = std::fs::read(&resolved) else { continue };
-        let text = String::from_utf8_lossy(&bytes).into_owned();
+        let Ok(resolved) = path.canonicalize() else { continue };
         if project.contains(&resolved) {
-            texts.repository.push(text);
+            texts.repository.push(resolved);
             continue;
         }
+        let (label, is_copy) = (label_of(&path), !evaluated.contains(&resolved));
+        let Some(text) =
+            read_text(&resolved).filter(|text| !is_copy || includes_copy(&label, text))
+        else {
+            continue;
+        };
         let file = OutsideValue {
-            label: label_of(&path),
+            label,
             names: path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
             text: String::new(),
             is_private: project.is_private(&resolved, None),

@@ -65,7 +65,8 @@ pub(super) fn missing_attribute(planned: &ResourceChange, attribute: &Attribute)
 
 /// Describes an attribute that the plan displays with another value than its fingerprint has.
 pub(super) fn edited_attribute(planned: &ResourceChange, name: &str) -> Difference {
-    let found = "not what would be applied: the plan file was edited";
+    let found =
+        "not what would be applied: the plan file was edited, or is from an earlier release";
     (attribute_label(planned, name), "as shown".into(), found.into())
 }
 

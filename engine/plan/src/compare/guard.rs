@@ -393,7 +393,7 @@ impl Guard {
         if enclosing(&state.open_includes, task).is_some() && !self.has_entry(task, host) {
             Entry::Unlisted
         } else if self
-            .planned_actions(task, &*task.path, host)
+            .planned_actions(task, &task.path, host)
             .any(|it| it.is_skipped && !it.is_possible_removal)
         {
             Entry::SkippedProgram
@@ -494,7 +494,7 @@ impl Guard {
     /// Updates what later tasks may do on a host after one of its tasks has finished.
     fn finish_task(&self, task: &TaskInfo, host: &str, result: &TaskResult) {
         let rows: Vec<(Position, &PlannedResult)> =
-            self.planned_rows(task, &*task.path, host).collect();
+            self.planned_rows(task, &task.path, host).collect();
         if !rows.iter().any(|(_, row)| row.is_unknown()) {
             self.report_unannounced_changes(task, host, result);
         }

@@ -31,11 +31,15 @@ pub(super) fn changes(plan: &mut Plan) -> impl Iterator<Item = &mut PlannedChang
     rows(plan).flat_map(|row| &mut row.changes)
 }
 
+/// Returns true for an octal mode that lets every user read a file.
+pub fn is_open_mode(mode: &str) -> bool {
+    u32::from_str_radix(mode, 8).is_ok_and(|mode| mode & EVERYONE_READS == EVERYONE_READS)
+}
+
 /// Returns the files that are private once all changes are made.
 fn private_files(plan: &mut Plan) -> HashSet<String> {
     let restricts = |field: &PlannedField| {
-        let mode = field.after.as_str().and_then(|mode| u32::from_str_radix(mode, 8).ok());
-        field.name == "mode" && mode.is_some_and(|mode| mode & EVERYONE_READS != EVERYONE_READS)
+        field.name == "mode" && field.after.as_str().is_some_and(|mode| !is_open_mode(mode))
     };
     // A change that has the content says itself whether that is private.
     let is_private = |change: &&mut PlannedChange| {

@@ -62,11 +62,8 @@ impl Reader {
         for (_, PendingRequest { id, reply, .. }) in pending.requests.drain() {
             let refused_response =
                 || Response { id, status: Status::Refused, ..Response::default() };
-            let _ = reply.send(if none_started {
-                Ok(refused_response().into())
-            } else {
-                Err(error.clone())
-            });
+            let _ =
+                reply.send(if none_started { Ok(refused_response()) } else { Err(error.clone()) });
         }
         for reply in pending.queries.drain(..).chain(pending.immediate_queries.drain(..)) {
             let _ = reply.send(Err(error.clone()));

@@ -23,7 +23,7 @@ struct FakeAgent {
 
 impl FakeAgent {
     async fn respond(&mut self, response: Response) {
-        self.send(&FromAgent::Done(response.into())).await;
+        self.send(&FromAgent::Done(response)).await;
     }
     async fn send(&mut self, message: &FromAgent) {
         self.stdout.write_all(&protocol::wire::frames::encode(message).unwrap()).await.unwrap();

@@ -274,7 +274,7 @@ fn action_argument_error(
     };
     let ansible_message =
         (name == "include_tasks").then(|| format!("No file specified for {}", task.action.module));
-    Some(ArgumentError { argument: None, message, hint: None, ansible_message: ansible_message })
+    Some(ArgumentError { argument: None, message, hint: None, ansible_message })
 }
 
 /// Returns the first error in a module's `args`. With `has_defaults`, only unknown names are

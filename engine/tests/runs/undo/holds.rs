@@ -62,8 +62,7 @@ fn a_link_keeps_its_release_if_the_previous_one_is_gone() {
 #[test]
 fn the_files_of_a_service_stay_together_and_an_unattended_undo_stops() {
     let project = project();
-    project.write("a/password", "old");
-    super::prevent_backups_of_secrets(&project);
+    project.write("a/password", "x".repeat(2 << 20));
     let tasks = [
         &conf_task("new"),
         "{copy: {dest: '{{ root }}/user', content: new}, notify: Reload}",
@@ -71,7 +70,8 @@ fn the_files_of_a_service_stay_together_and_an_unattended_undo_stops() {
         "{fail: }",
     ];
     write_playbook(&project, "handlers: [{name: Reload, debug: }]", &tasks);
-    let output = project.run(3, &format!("{APPLY} --undo-on-failure"));
+    let limit = [("ENGINE_UNDO_MEGABYTES", "1")];
+    let output = project.run_with(3, &format!("{APPLY} --undo-on-failure"), &limit);
     assert!(output.contains("the result would be partial"), "{output}");
     assert_eq!(conf_contents(&project), ["new", "by hand"]);
     insta::assert_snapshot!(partial_undo(&project));

@@ -43,7 +43,7 @@ impl Accounts<'_> {
             // home. Its mode, owner and group are therefore only assumed.
             let assumed =
                 Some(AssumedAttributes { by: creator, mode: true, owner: true, group: true });
-            self.host.overlay().nodes.insert(home, Some(Node { assumed: assumed, ..node }));
+            self.host.overlay().nodes.insert(home, Some(Node { assumed, ..node }));
             return Ok(());
         }
         for parent in home.ancestors().skip(1).collect::<Vec<_>>().into_iter().rev() {

@@ -177,7 +177,7 @@ impl Files<'_> {
         // Symlinks have no permissions of their own.
         let mode = if matches!(kind, NodeKind::Link(_)) { 0o777 } else { mode };
         let assumed = if replaces_nothing { None } else { self.assumed_attributes(resolved) };
-        let node = Node { kind, mode, uid, gid, times, flags, assumed: assumed };
+        let node = Node { kind, mode, uid, gid, times, flags, assumed };
         match must_exist {
             true => self.host.overlay.set_attributes(resolved.clone(), node),
             false => self.host.overlay.insert(resolved.clone(), node),

@@ -16,13 +16,13 @@ impl Host {
         value: &str,
         record: bool,
     ) -> Result<Option<Output>, ModuleError> {
-        const KIND: &str = "parameter";
+        const KIND: &str = Kind::Parameter.name();
         if self.planned_state(KIND, name).is_some_and(|v| v == Value::str(value)) {
             return Ok(None);
         }
         if record {
             self.record_change(
-                Change::new(Action::Update, Kind::Hostname, name).field("value", before, value),
+                Change::new(Action::Update, Kind::Parameter, name).field("value", before, value),
             );
         }
         if !self.is_live() {

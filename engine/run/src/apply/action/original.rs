@@ -88,10 +88,11 @@ fn keep_resources(ctx: &TaskContext<'_>, module: &Module, args: &Map) {
     let names = subjects.map(Value::to_string).chain(named).chain(["*".to_owned()]);
     ctx.run.progress.update_declared(ctx.host, |tasks| {
         for name in names {
-            let mut skipped = SkippedTask::default();
-            skipped.module = Some(registry::unambiguous_name(module).into_owned());
-            skipped.target = Some(name.trim_end_matches('/').replace('[', "?"));
-            tasks.0.add(skipped);
+            tasks.0.add(SkippedTask {
+                module: Some(registry::unambiguous_name(module).into_owned()),
+                target: Some(name.trim_end_matches('/').replace('[', "?")),
+                ..SkippedTask::default()
+            });
         }
     });
 }

@@ -28,8 +28,7 @@ pub(crate) async fn ask(
     };
     let request =
         Request::for_module(ctx.run.new_request_id(), module, args, mode, Permission::ReadOnly);
-    let response = ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), request);
-    Ok(response.await?)
+    ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), request).await
 }
 
 /// Returns the restart that a `systemd_unit` task makes whatever its unknown arguments are.

@@ -146,8 +146,7 @@ async fn send_step(
         step: Some(step),
         ..Request::new(ctx.run.new_request_id(), Operation::JournalOnly, mode, permission)
     };
-    let response = ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), request);
-    Ok(response.await?)
+    ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), request).await
 }
 
 /// Returns the HMAC-SHA256 of a string.

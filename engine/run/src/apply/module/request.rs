@@ -143,7 +143,7 @@ async fn send_call(
     let mut result = call.send(&gate, request).await;
 
     if let Ok(response) = &mut result {
-        call.report_missing_handler(gate, &response)?;
+        call.report_missing_handler(gate, response)?;
         call.record_baseline(watched_call, response).await;
     }
     call.record_attempt(&decisions, step, &result);

@@ -42,7 +42,7 @@ pub(crate) fn record_private_content(returns: &mut Map) {
 pub(crate) fn record_registered(name: &str, result: &Value) {
     let items = result.get("results").and_then(Value::as_list).unwrap_or_default();
     for result in items.iter().chain([result]) {
-        for answer in ["stdout", "json"].iter().filter_map(|key| result.get(*key)) {
+        for answer in ["stdout", "json"].iter().filter_map(|key| result.get(key)) {
             language::outside::record_variable(name, answer.clone());
         }
     }

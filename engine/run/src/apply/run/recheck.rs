@@ -268,7 +268,7 @@ impl Run {
         }
         let mut answers = Vec::new();
         for request in sent {
-            let response = async { Ok(request?.wait().await?) }.await;
+            let response = async { request?.wait().await }.await;
             answers
                 .push(response.map(|it| matches!(it.status, Status::Done).then_some(it.changes)));
         }

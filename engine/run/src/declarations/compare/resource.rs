@@ -437,7 +437,10 @@ fn planned_change(
         declaration.resource.kind_name().to_owned(),
         declaration.shown_name.as_ref().unwrap_or(&declaration.resource.name).clone(),
     );
-    PlannedChange { action, kind, name, fields, needed: false, brought_by: None, is_private: false }
+    let mode = declaration.attributes.iter().find(|attribute| attribute.name == "mode");
+    let is_private = declaration.resource.kind() == Kind::Crontab
+        || mode.is_some_and(|mode| !plan::hidden_values::is_open_mode(&mode.display_value));
+    PlannedChange { action, kind, name, fields, needed: false, brought_by: None, is_private }
 }
 
 /// Names an attribute in the header of its diff, which would otherwise read like a file's content.

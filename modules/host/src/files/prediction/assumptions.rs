@@ -79,15 +79,7 @@ impl Host {
         self.overlay.remove(&resolved);
         self.overlay.insert(
             resolved.clone(),
-            Node {
-                kind: NodeKind::Directory,
-                mode,
-                uid,
-                gid,
-                times,
-                flags: None,
-                assumed: assumed,
-            },
+            Node { kind: NodeKind::Directory, mode, uid, gid, times, flags: None, assumed },
         );
         if let Some(creator) = filled_by {
             self.overlay.add_step(creator, Footprint::of_path(resolved));

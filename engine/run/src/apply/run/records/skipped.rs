@@ -76,9 +76,8 @@ impl DeclaredTasks {
             return false;
         };
         for (directory, suffix) in [("", ""), ("", ".*"), ("*/", ""), ("*/", ".*")] {
-            let mut skipped = SkippedTask::default();
-            skipped.target = Some(format!("{directory}{name}{suffix}"));
-            self.0.add(skipped);
+            let target = Some(format!("{directory}{name}{suffix}"));
+            self.0.add(SkippedTask { target, ..SkippedTask::default() });
         }
         true
     }

@@ -31,18 +31,18 @@ pub(super) fn collect(hosts: &BTreeSet<String>) -> RunInputs {
     let listing = git(&["ls-files", "-z", ":/"]);
     let tracked: HashSet<&Path> =
         listing.split(|byte| *byte == 0).map(|path| Path::new(OsStr::from_bytes(path))).collect();
-    let mut local = RunInputs::default();
-    local.environment = std::env::vars_os()
-        .map(|(name, value)| (name.to_string_lossy().into_owned(), digest(value.as_bytes())))
-        .collect();
-    local.untracked_files = inputs::recorded_digests()
-        .into_iter()
-        .filter(|(path, _)| !tracked.contains(path.as_path()))
-        .map(|(path, content)| (path, digest(content.as_bytes())))
-        .collect();
-    local.uncommitted_changes = digest(&git(&["diff-index", "--binary", "--full-index", "HEAD"]));
-    local.hosts = digest(format!("{hosts:?}").as_bytes());
-    local
+    RunInputs {
+        environment: std::env::vars_os()
+            .map(|(name, value)| (name.to_string_lossy().into_owned(), digest(value.as_bytes())))
+            .collect(),
+        untracked_files: inputs::recorded_digests()
+            .into_iter()
+            .filter(|(path, _)| !tracked.contains(path.as_path()))
+            .map(|(path, content)| (path, digest(content.as_bytes())))
+            .collect(),
+        uncommitted_changes: digest(&git(&["diff-index", "--binary", "--full-index", "HEAD"])),
+        hosts: digest(format!("{hosts:?}").as_bytes()),
+    }
 }
 
 /// Returns the names of the environment variables that differ, which templates must not read.

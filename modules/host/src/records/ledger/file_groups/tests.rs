@@ -47,7 +47,7 @@ impl Scenario<'_> {
         self.host.track(tracked_task(&request, &COPY, TaskSecrets::default()).unwrap());
         work(self.host);
         let tracked = self.host.take_tracked().unwrap();
-        self.declarations.extend(tracked.finish(&mut self.host, &request.args, false, false));
+        self.declarations.extend(tracked.finish(self.host, &request.args, false, false));
     }
 
     fn copy_tree(&mut self, name: &str) {

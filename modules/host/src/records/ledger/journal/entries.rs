@@ -179,8 +179,8 @@ impl FinishedStep {
             status,
             returns,
             warnings,
-            affects_access: affects_access,
-            is_guarded: is_guarded,
+            affects_access,
+            is_guarded,
             ..Response::default()
         })
     }
