@@ -44,6 +44,7 @@ register! {
     system::network::cloudflare_dns,
     system::commands::command,
     system::packages::languages::composer,
+    system::files::edit::config_keys,
     system::files::copy,
     system::services::cron,
     system::storage::crypttab,

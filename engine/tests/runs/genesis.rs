@@ -57,3 +57,43 @@ fn undo_keeps_the_genesis_that_a_node_has_started_with() {
     assert_eq!(project.lines("out/g"), agreed, "{output}");
     assert!(!project.path("out/g.own").exists(), "{output}");
 }
+
+#[test]
+fn a_finished_genesis_is_copied_and_then_kept() {
+    const PUBLISHED: &str = r#"{"validators":   ["x", "y"]}"#;
+    let checksum =
+        format!("sha256:{}", formats::digest::hex("sha256", PUBLISHED.as_bytes()).unwrap());
+    for source in [
+        "src: @/../net.json".to_owned(),
+        format!("url: 'file://@/../net.json', checksum: '{checksum}'"),
+    ] {
+        let project = site(&format!("\n  - genesis: {{path: @/g, {source}}}"));
+        project.write("net.json", PUBLISHED);
+        project.write("out/g", GENERATED);
+        project.run(0, "plan -i hosts site.yaml --out plan.json");
+        project.run(0, "apply plan.json");
+        assert_eq!(project.lines("out/g"), [PUBLISHED]);
+        project.run(0, "plan -i hosts site.yaml --prune --detailed-exitcode");
+        project.run(0, "drift -i hosts");
+
+        project.write("net.json", r#"{"validators": ["z"]}"#);
+        project.run(if source.starts_with("src") { 3 } else { 0 }, APPLY);
+        assert_eq!(project.lines("out/g"), [PUBLISHED]);
+    }
+}
+
+#[test]
+fn a_genesis_of_your_own_never_changes_without_replace() {
+    let project = site(
+        "\n  - genesis: {path: @/g, merge: [], parts: [{config: {chainId: '{{ id }}'}, alloc: {}}]}",
+    );
+    project.run(0, &format!("{APPLY} -e id=15470"));
+    let agreed = project.lines("out/g");
+    assert!(agreed.concat().contains(r#""chainId": 15470"#));
+    for lost in [None, Some("out/g.agreed")] {
+        lost.inspect(|name| std::fs::remove_file(project.path(name)).unwrap());
+        let output = project.run(3, &format!("{APPLY} -e id=15407"));
+        assert!(output.contains("would change"), "{output}");
+        assert_eq!(project.lines("out/g"), agreed);
+    }
+}

@@ -110,6 +110,67 @@ fn holders_of_different_chains_are_an_error() {
     }
     set_hosts(&project, &["a", "b"]);
     let output = project.run(3, "apply --yes -i hosts");
-    assert!(output.contains("this node") && output.contains("another node"), "{output}");
+    assert!(output.contains("a and b have agreed on different"), "{output}");
     assert_eq!(["a", "b"].map(|host| validators(&project, host)), ["a", "b"]);
+
+    // A new node must not simply copy the first founder's, even if the other is not in the run.
+    set_hosts(&project, &["a", "b", "c"]);
+    project.run(3, "apply --yes -i hosts --limit c");
+    assert_eq!(validators(&project, "c"), "c");
+}
+
+#[test]
+fn a_running_chain_is_adopted_byte_for_byte() {
+    let several = r#"{"validators":[{"key":"x"},{"key":"y"}]}"#;
+    for (running, holders) in [(several, ["b"].as_slice()), (r#"{"validators":[]}"#, &["b", "c"])] {
+        let project = Project::new(&[("site.yaml", SITE)]);
+        set_hosts(&project, &["a", "b", "c"]);
+        holders.iter().for_each(|host| project.write(&format!("{host}.json"), running));
+        deploy(&project, "");
+        assert_eq!(
+            ["a", "b", "c"].map(|host| project.lines(&format!("{host}.json"))),
+            [[running]; 3]
+        );
+        project.run(0, "plan -i hosts --prune --detailed-exitcode");
+    }
+}
+
+#[test]
+fn hosts_that_have_lost_their_files_found_no_other_chain() {
+    let project = Project::new(&[("site.yaml", SITE)]);
+    set_hosts(&project, &["a"]);
+    deploy(&project, "");
+    for name in ["a.json", "a.json.agreed", "a.json.own", "a.json.own.merged"] {
+        std::fs::remove_file(project.path(name)).unwrap();
+    }
+    set_hosts(&project, &["a", "b"]);
+    for _retry in 0..2 {
+        let output = project.run(3, "apply --yes -i hosts");
+        assert!(output.contains("has recorded a chain"), "{output}");
+        assert!(!project.path("b.json.agreed").exists());
+    }
+    project.write(
+        "end.yaml",
+        "- hosts: a\n  tasks: [{file: {path: '{{ playbook_dir }}/a.json', state: absent}}]",
+    );
+    project.run(0, "apply --yes -i hosts end.yaml");
+    project.run(0, "apply --yes -i hosts site.yaml");
+    assert_eq!(validators(&project, "a"), "ab");
+}
+
+#[test]
+fn replace_fails_while_any_founder_has_data() {
+    let project = Project::new(&[(
+        "site.yaml",
+        &SITE.replace("founders:", "data: '{{ file }}.db', founders:"),
+    )]);
+    set_hosts(&project, &["a", "b"]);
+    deploy(&project, "");
+    project.write("b.json.db", "block");
+    // Without a change, the argument may stay in the playbook.
+    deploy(&project, " -e replace=true");
+    set_hosts(&project, &["a", "b", "c"]);
+    let output = project.run(3, "apply --yes -i hosts -e replace=true");
+    assert!(output.contains("would ignore the new genesis"), "{output}");
+    assert_eq!(["a", "b", "c"].map(|host| validators(&project, host)), ["ab", "ab", "c"]);
 }

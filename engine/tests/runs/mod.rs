@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod async_jobs;
+mod config_keys;
 mod control_flow;
 mod copied_modes;
 mod deleted_secrets;
@@ -13,6 +14,7 @@ mod genesis;
 mod genesis_founders;
 mod host_state;
 mod interruptions;
+mod large_programs;
 mod last_result;
 mod leftover_handlers;
 mod linear_order;

@@ -7,6 +7,8 @@ pub mod command_line;
 pub mod digest;
 pub mod exact_json;
 pub mod ini;
+pub mod json_numbers;
+pub mod key_document;
 pub mod key_id;
 pub mod openpgp;
 pub mod percent;

@@ -9,6 +9,10 @@ use protocol::model::resource::naming::Naming;
 pub struct ModuleTraits {
     /// The controller completes its arguments, so only their names can be checked before it runs.
     pub completed_on_controller: bool,
+    /// It asks which paths and units the run's earlier tasks have changed or declared.
+    pub consults_earlier_tasks: bool,
+    /// The undo data keeps the file that it replaces whatever its size, by a link.
+    pub keeps_large_predecessor: bool,
     /// It can stop, disable or mask the systemd unit in its argument `name`.
     pub controls_systemd_units: bool,
     /// It has no state to compare, so it needs no entry in the ledger.
@@ -125,6 +129,8 @@ impl ModuleTraits {
     /// The traits of a module that declares none.
     pub const NONE: ModuleTraits = ModuleTraits {
         completed_on_controller: false,
+        consults_earlier_tasks: false,
+        keeps_large_predecessor: false,
         controls_systemd_units: false,
         declares_nothing: false,
         diff_is_list: false,

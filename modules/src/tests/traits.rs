@@ -32,6 +32,8 @@ fn each_trait_belongs_to_exactly_these_modules() {
          openssl_privatekey_convert rabbitmq_user"
     );
     assert_eq!(flagged(|traits| traits.completed_on_controller), "binary copy script unarchive");
+    assert_eq!(flagged(|traits| traits.consults_earlier_tasks), "mount systemd_unit");
+    assert_eq!(flagged(|traits| traits.keeps_large_predecessor), "binary");
     assert_eq!(flagged(|traits| traits.controls_systemd_units), "service systemd systemd_service");
     assert_eq!(flagged(|traits| traits.diff_is_list), "copy lineinfile");
     assert_eq!(
@@ -58,7 +60,7 @@ fn each_trait_belongs_to_exactly_these_modules() {
     );
     assert_eq!(
         flagged(|traits| traits.reads_controller_files),
-        "assemble binary copy k8s kubernetes script synchronize unarchive uri"
+        "assemble binary copy genesis k8s kubernetes script synchronize unarchive uri"
     );
     assert_eq!(flagged(|traits| traits.reports_skipped), "foreign script unarchive");
     assert_eq!(flagged(|traits| traits.resolves_packages_ahead), "apt dnf dnf5 package yum");
@@ -99,7 +101,7 @@ fn each_trait_belongs_to_exactly_these_modules() {
     assert_eq!(flagged(|traits| traits.runs_external_module), "foreign");
     assert_eq!(
         flagged(|traits| traits.writes_companion_files),
-        "apt_repository authorized_key blockinfile cron genesis htpasswd ini_file known_hosts \
+        "apt_repository authorized_key blockinfile config_keys cron genesis htpasswd ini_file known_hosts \
          lineinfile sysctl user yum_repository"
     );
     assert_eq!(flagged(|traits| traits.writes_controller_files), "synchronize");

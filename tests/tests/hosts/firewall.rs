@@ -22,7 +22,7 @@ struct Firewall {
 const NFTABLES: Firewall = Firewall {
     start: "printf 'flush ruleset\\ntable inet filter {\\nchain INPUT {\\ntype filter hook input priority 0\\n\
         ct state established,related accept\\niif lo accept\\ntcp dport 22 accept\\n\
-        meta l4proto tcp reject with tcp reset\\n}\\n}\\n' >/etc/nftables.conf; nft -f /etc/nftables.conf",
+        meta l4proto tcp reject with tcp reset\\n}\\n}\\n' >/etc/nftables.conf; nft -f /etc/nftables.conf; systemctl enable nftables",
     reload: "nft -f /etc/nftables.conf",
     open_range: "sed -i '/dport 22/a tcp dport 8000-9000 accept' /etc/nftables.conf; nft -f /etc/nftables.conf",
     range_rule: "in the nftables chain inet filter INPUT",
@@ -32,7 +32,9 @@ const IPTABLES: Firewall = Firewall {
     start: "mkdir -p /etc/iptables; printf '*filter\\n:INPUT ACCEPT [0:0]\\n\
         -A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT\\n-A INPUT -p tcp --dport 22 -j ACCEPT\\n\
         -A INPUT -p tcp -j REJECT --reject-with tcp-reset\\nCOMMIT\\n' >/etc/iptables/rules.v4; \
-        iptables-restore /etc/iptables/rules.v4",
+        iptables-restore /etc/iptables/rules.v4; \
+        printf '[Service]\\nExecStart=iptables-restore /etc/iptables/rules.v4\\n[Install]\\nWantedBy=multi-user.target\\n' \
+        >iptables.service; systemctl enable iptables",
     reload: "iptables-restore /etc/iptables/rules.v4",
     open_range: "sed -i '/dport 22/a -A INPUT -p tcp --dport 8000:9000 -j ACCEPT' /etc/iptables/rules.v4; \
         iptables-restore /etc/iptables/rules.v4",
@@ -47,10 +49,18 @@ const UFW: Firewall = Firewall {
 };
 
 const FIREWALLD: Firewall = Firewall {
-    start: "systemctl start firewalld",
+    start: "systemctl enable --now firewalld",
     reload: "firewall-cmd --reload",
     open_range: "firewall-cmd --permanent --add-port=8000-9000/tcp; firewall-cmd --reload",
     range_rule: "the port 8000-9000/tcp of the firewalld zone public",
+};
+
+/// A server whose firewalls are installed, but stopped. Its stock `nftables.service` flushes all tables.
+const STOPPED: Firewall = Firewall {
+    start: "true",
+    reload: "systemctl restart nftables",
+    open_range: "",
+    range_rule: "",
 };
 
 /// The server `node-0`, which the machines "peer" (`node-1`) and "controller" connect to.
@@ -111,13 +121,19 @@ impl Site {
         self.run(&format!("plan -i hosts.yaml {project}.yaml --detailed-exitcode"), 0);
     }
 
+    #[track_caller]
+    fn assert_no_port_filter(&self) {
+        let traces = "nft list tables | grep engine; find /etc /run -name '*engine-firewall*' -o -name 'nftables-engine*'";
+        assert_eq!(self.hosts.sh(0, traces), "");
+    }
+
     fn machines_with_access(&self) -> Vec<&'static str> {
         let address = self.hosts.address(0);
         let connect =
-            format!("timeout 20 bash -c '</dev/tcp/{address}/{PORT}' && echo open || true");
+            format!("timeout 4 bash -c '</dev/tcp/{address}/{PORT}' && echo open || true");
         let peer = self.hosts.sh(1, &connect).trim() == "open";
         let socket = format!("{address}:{PORT}").parse().unwrap();
-        let controller = TcpStream::connect_timeout(&socket, Duration::from_secs(20)).is_ok();
+        let controller = TcpStream::connect_timeout(&socket, Duration::from_secs(4)).is_ok();
         peer.then_some("peer").into_iter().chain(controller.then_some("controller")).collect()
     }
 
@@ -152,7 +168,10 @@ fn check_sources(firewall: &'static Firewall) {
 
     let plan = site.converge("site", &task("sources: [PEER]"));
     assert_contains(&plan, &format!("- port {PORT}/tcp"));
-    assert!(!plan.contains("because of") && !plan.contains("no longer declared"), "{plan}");
+    assert!(
+        ["because of", "no longer declared", "port filter"].iter().all(|text| !plan.contains(text)),
+        "{plan}"
+    );
     site.assert_open_to(&["peer"]);
 
     site.run("undo --yes -i hosts.yaml site.yaml", 0);
@@ -166,11 +185,12 @@ fn check_sources(firewall: &'static Firewall) {
     site.assert_open_to(&[]);
 
     site.hosts.sh(0, firewall.open_range);
-    let plan = site.converge("site", &task("sources: [PEER]"));
-    assert_contains(&plan, &format!("{PORT}/tcp is still open to every address, because of"));
-    assert_contains(&plan, firewall.range_rule);
-    let output = site.run("destroy --yes -i hosts.yaml site.yaml", 0);
-    assert_contains(&output, &format!("- port {PORT}/tcp from {}", site.hosts.address(1)));
+    assert_contains(&site.run("drift -i hosts.yaml", 2), firewall.range_rule);
+    site.write("site", &task("sources: [PEER]"));
+    let refusal = site.run("apply --yes -i hosts.yaml site.yaml", 3);
+    assert_contains(&refusal, &format!("{PORT}/tcp is still open to every address, because of"));
+    assert_contains(&refusal, firewall.range_rule);
+    site.run("destroy --yes -i hosts.yaml site.yaml", 0);
     site.assert_open_to(&["peer", "controller"]);
 }
 
@@ -257,36 +277,78 @@ fn narrowing_ssh_to_another_source_is_rolled_back() {
 #[ignore = "needs test hosts"]
 fn rules_stay_owned_while_only_saved_and_a_stopped_firewall_is_drift() {
     let site = Site::new(&NFTABLES);
-    let not_enabled = "nftables.service is not enabled";
-    site.hosts.sh(0, "systemctl disable nftables");
-    assert!(!site.converge("site", &task("")).contains(not_enabled));
+    site.converge("site", &task(""));
     site.converge("site", &task("sources: [PEER], permanent: false"));
     assert_eq!(site.machines_with_access(), ["peer"]);
     site.hosts.sh(0, NFTABLES.reload);
     assert_eq!(site.machines_with_access(), ["peer", "controller"]);
-    assert_contains(&site.converge("site", &task("sources: [PEER]")), not_enabled);
-    site.assert_open_to(&["peer"]);
-    site.hosts.sh(0, "systemctl enable nftables");
 
-    for arguments in ["sources: [PEER], backend: nftables", "sources: [PEER]"] {
-        let tasks = task(arguments) + "  - command: /bin/true\n";
-        site.write("site", &tasks);
-        let apply = || site.run("apply --yes -i hosts.yaml site.yaml", 0);
-        assert!(!apply().contains(not_enabled));
-        site.run("drift -i hosts.yaml", 0);
-        site.hosts.sh(0, "nft flush ruleset");
-        assert_contains(&site.run("drift -i hosts.yaml", 2), "no firewall runs");
-        // An apply does not start the firewall, and does not hide that.
-        apply();
-        assert_contains(&site.run("drift -i hosts.yaml", 2), "no firewall runs");
-        site.hosts.sh(0, NFTABLES.reload);
-        site.run("drift -i hosts.yaml", 0);
-    }
+    site.converge("site", &task("sources: [PEER]"));
+    site.hosts.sh(0, "nft flush ruleset");
+    site.run("drift -i hosts.yaml", 2);
+    site.converge("site", &task("sources: [PEER]"));
+    assert_eq!(site.machines_with_access(), ["peer"]);
+
+    site.hosts.sh(0, NFTABLES.reload);
     site.converge("site", &task("sources: [CONTROLLER]"));
     site.assert_open_to(&["controller"]);
-
+    site.assert_no_port_filter();
     site.converge("range", &task("").replace("PORT", "9000-9010"));
     site.write("close", &task("state: closed").replace("PORT", "9005"));
     let refused = site.run("apply --yes -i hosts.yaml close.yaml", 3);
     assert_contains(&refused, "the rule for 9000-9010/tcp that a `firewall` task saved");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_restriction_holds_without_a_firewall() {
+    let site = Site::new(&STOPPED);
+    site.hosts.sh(0, "rm /usr/bin/firewall-offline-cmd /usr/sbin/ufw");
+    site.converge("site", &task(""));
+    site.assert_no_port_filter();
+
+    site.converge("site", &task("sources: [PEER]"));
+    site.assert_open_to(&["peer"]);
+    site.hosts.sh(0, &format!("bash -c '</dev/tcp/127.0.0.1/{PORT}'; nft flush ruleset"));
+    assert_contains(&site.run("drift -i hosts.yaml", 2), "not in force");
+    site.converge("site", &task("sources: [PEER]"));
+    site.converge("other", &task("sources: [CONTROLLER], permanent: false"));
+    site.assert_open_to(&["peer", "controller"]);
+    site.run("destroy --yes -i hosts.yaml other.yaml", 0);
+    site.assert_open_to(&["peer"]);
+
+    site.converge("site", &task("state: closed"));
+    site.assert_open_to(&[]);
+    site.run("undo --yes -i hosts.yaml site.yaml", 0);
+    site.assert_open_to(&["peer"]);
+
+    for end in ["", "state: absent", "destroy", "undo"] {
+        site.converge("site", &task("sources: [PEER]"));
+        if end.is_empty() || end.contains(':') {
+            site.converge("site", &task(end));
+        } else {
+            site.run(&format!("{end} --yes -i hosts.yaml site.yaml"), 0);
+        }
+        site.assert_no_port_filter();
+    }
+
+    site.write("site", &task("sources: [PEER]").replace("PORT", "22"));
+    assert_contains(&site.run("apply --yes -i hosts.yaml -T 3 site.yaml", 3), "rolled back");
+    site.assert_no_port_filter();
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_stopped_firewall_gets_the_rules_and_takes_over_when_it_starts() {
+    for start in
+        ["ufw: {state: enabled}", "service: {name: firewalld, state: started, enabled: true}"]
+    {
+        let site = Site::new(&STOPPED);
+        site.hosts.sh(0, "firewall-offline-cmd --zone=internal --add-interface=$(ip route show default | cut -d' ' -f5)");
+        let tasks =
+            format!("  - firewall: {{ports: [22]}}\n{}  - {start}\n", task("sources: [PEER]"));
+        site.converge("site", &tasks);
+        assert_eq!(site.machines_with_access(), ["peer"], "{start}");
+        site.assert_no_port_filter();
+    }
 }

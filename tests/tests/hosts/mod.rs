@@ -31,6 +31,7 @@ mod services;
 mod sessions;
 mod shared_records;
 mod systems;
+mod unit_defaults;
 mod unreadable_ledgers;
 mod upgrade_test;
 mod verified_programs;

@@ -247,8 +247,10 @@ fn a_service_follows_its_program_its_watched_files_and_its_install_section() {
     site.engine(&["apply", "plan.json"]).expect_exit(0);
     assert_ne!(site.inspect("echo $pid"), before);
 
-    let ends = site.apply(&tasks("exit 0", "graphical.target")).expect_exit(0);
-    assert!(ends.err.contains("exited right after it started"), "{}", ends.err);
+    expect_failure(
+        &site.apply(&tasks("exit 0", "graphical.target")),
+        "ended right after it started",
+    );
 }
 
 #[test]
@@ -305,7 +307,8 @@ fn a_unit_on_a_used_host_runs_what_the_task_declares() {
 
     let mut reloaded = unit(json!({"ExecStart": "/bin/sleep 999", "ExecReload": "/bin/true"}));
     reloaded["systemd_unit"]["state"] = "reloaded".into();
-    assert!(site.apply(&reloaded).expect_exit(0).err.contains("a reload does not apply"));
+    site.apply(&reloaded).expect_exit(0);
+    assert_eq!(site.inspect("ps -o args= $pid"), "/bin/sleep 999\n");
 }
 
 #[test]
@@ -388,9 +391,8 @@ fn a_running_service_survives_mistakes_and_edits_by_hand_are_reported() {
         r"set -e; cd /etc/systemd/system; mkdir app.service.d
         printf '[Service]\nExecStart=\nExecStart=/bin/sleep 5555\n' >app.service.d/override.conf",
     );
-    let run = site.plan(&healthy);
-    let output = format!("{}{}", run.out, run.err);
-    assert!(output.contains("override.conf overrides the declared `ExecStart`"), "{output}");
+    expect_failure(&site.apply(&healthy), "override.conf overrides the declared `ExecStart`");
+    assert_eq!(site.inspect("echo $pid"), before);
 }
 
 #[test]

@@ -165,6 +165,9 @@ pub(crate) async fn dispatch(
         "raw" => Box::pin(raw::raw(ctx, scope, &args)).await,
         "reboot" => Box::pin(reboot::reboot(ctx, scope, &args)).await,
         "setup" | "gather_facts" => Box::pin(facts::gather(ctx, scope, args)).await,
+        "genesis" if !args.contains_key("src") => {
+            Box::pin(genesis::genesis(ctx, scope, args)).await
+        }
         _ if content::may_send_content(name) => {
             match content::prepare(ctx, scope, name, args.clone()) {
                 Ok(content::ModuleCall::Unknown(cause)) => {
@@ -184,7 +187,6 @@ pub(crate) async fn dispatch(
             }
         }
         "async_status" => Box::pin(background::status(ctx, scope, args)).await,
-        "genesis" => Box::pin(genesis::genesis(ctx, scope, args)).await,
         "fetch" => Box::pin(fetch::fetch(ctx, scope, &args)).await,
         "synchronize" => Box::pin(synchronize::synchronize(ctx, scope, args)).await,
         "wait_for_connection" => Box::pin(raw::wait_for_connection(ctx, scope, &args)).await,

@@ -237,7 +237,10 @@ impl Dependencies {
         let reads = self.resolve_external_reads(identifiers);
         // Arguments in a template or in free form may name `founders` too.
         let may_ask_founders = step.module() == "genesis"
-            && action.args.iter().all(|(name, _)| name != "parts" && name != "state");
+            && action
+                .args
+                .iter()
+                .all(|(name, _)| !["parts", "src", "state", "url"].contains(&name.as_str()));
         ExternalReads {
             others: reads.others
                 || may_ask_founders

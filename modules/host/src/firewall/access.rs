@@ -1,27 +1,48 @@
-//! Makes a task's ports reachable from exactly its sources: removes the rules of the task's earlier
-//! version, and reports the other rules that get in the way.
+//! Gives one firewall a task's rules, removes those of the task's earlier version, and fails if other
+//! rules get in the way.
 
 use super::changes::Edit;
+use super::exposure::find_exposures;
 use super::rules::{Filter, Network, Rule, Ruleset, Traffic};
-use super::{Backend, Firewall, KIND, OpenPorts};
-use indexmap::{IndexMap, IndexSet};
+use super::{Backend, Firewall, KIND, OpenPorts, PortState};
+use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 
 /// What one task declares.
 #[derive(Debug, Clone, Copy)]
 pub struct PortAccess<'a> {
-    /// The firewall to configure.
-    pub backend: Backend,
-    /// The firewalld zone, or `None` for the default zone.
+    /// The firewalld zone, or `None` for the zone of the host's interface.
     pub zone: Option<&'a str>,
     /// The task's ports, without sources.
     pub ports: &'a [OpenPorts],
     /// Each combination of a port and a source. Empty if the task allows nobody.
     pub rules: &'a [OpenPorts],
-    /// Whether the `rules` should exist.
-    pub open: bool,
+    /// What holds for the `rules`.
+    pub state: PortState,
     /// Whether the saved rules change too.
     pub permanent: bool,
+}
+
+impl PortAccess<'_> {
+    pub(super) fn opens(&self) -> bool {
+        self.state == PortState::Open
+    }
+
+    /// Returns true if some addresses must be unable to connect.
+    pub fn restricts(&self) -> bool {
+        match self.state {
+            PortState::Open => self.rules.iter().all(|rule| rule.source.is_some()),
+            PortState::Closed => !self.rules.is_empty(),
+            PortState::Absent => false,
+        }
+    }
+}
+
+/// The part that one firewall plays for a task.
+pub(super) struct FirewallRole {
+    pub(super) is_active: bool,
+    /// True if it enforces the task's restriction, also after a reboot if that is permanent.
+    pub(super) is_enforced: bool,
 }
 
 /// A rule that a task on this host declares, or once declared.
@@ -33,6 +54,8 @@ pub(crate) struct PortClaim {
     pub(crate) task: String,
     /// True if a task added the rule, rather than an administrator.
     pub(crate) is_created: bool,
+    /// True if the task has declared it earlier in this run.
+    pub(crate) is_in_this_run: bool,
 }
 
 /// How the task behind a [`PortClaim`] is related to the current task.
@@ -44,6 +67,8 @@ pub(crate) enum Claimant {
     PredecessorRemoved,
     /// It resembles the current task, but may be another task or another item of its loop.
     PossiblePredecessor,
+    /// It is another task, which the project no longer has.
+    DroppedTask,
     /// It is another item of the current task's loop.
     LoopItem,
     /// It is another task of any project.
@@ -51,28 +76,31 @@ pub(crate) enum Claimant {
 }
 
 impl PortClaim {
-    fn is_needed(&self) -> bool {
+    pub(super) fn is_needed(&self) -> bool {
         matches!(self.claimant, Claimant::LoopItem | Claimant::OtherTask)
     }
 }
 
 impl Firewall<'_> {
     /// Opens or closes a task's ports, and removes the rules that the task added for other sources.
-    /// Warns about any other rule that keeps the ports open to undeclared sources.
-    ///
-    /// # Errors
-    /// The rules cannot be read or changed, or another rule overrides the declared ones.
-    pub fn converge_access(&mut self, access: &PortAccess<'_>) -> Result<(), ModuleError> {
-        let PortAccess { backend, zone, open, permanent, .. } = *access;
+    /// `claims` is `None` if the run keeps no ledger.
+    pub(super) fn converge_access(
+        &mut self,
+        backend: Backend,
+        access: &PortAccess<'_>,
+        claims: Option<&[PortClaim]>,
+    ) -> Result<FirewallRole, ModuleError> {
+        let (PortAccess { zone, permanent, .. }, open) = (*access, access.opens());
         if backend == Backend::Nftables {
             self.require_known_ruleset()?;
         }
         let before = self.read_rules(backend, zone)?;
-        self.report_if_unfiltered(access, &before)?;
-        let claims = self.host.port_claims(access.ports, zone);
+        let is_active =
+            if backend == Backend::Ufw { self.ufw_enabled()? } else { !before.running.is_empty() };
+        let (has_ledger, claims) = (claims.is_some(), claims.unwrap_or_default());
+
         let mut edits: Vec<Edit> = Vec::new();
         for ports in access.rules {
-            self.host.declare_resource(KIND, ports.to_string(), !open);
             // Two spellings of a network need only one rule.
             if edits.iter().all(|edit| edit.ports.traffic() != ports.traffic()) {
                 edits
@@ -80,7 +108,8 @@ impl Firewall<'_> {
             }
         }
         // Removals come last, so that sources which stay allowed never lose access.
-        let obsolete = obsolete_rules(access, &claims, &before, &edits);
+        let obsolete =
+            obsolete_rules(access, claims, &before.clone().with_edits(&edits, backend), &edits);
         for ports in &obsolete {
             tracing::debug!("removing a firewall rule that the task no longer declares");
             self.host.declare_resource(KIND, ports.to_string(), true);
@@ -88,12 +117,21 @@ impl Firewall<'_> {
         }
         // The ledger keeps only what is declared, and an undo can bring a removed rule back.
         for claim in claims.iter().filter(|claim| claim.claimant == Claimant::PredecessorRemoved) {
-            if !is_declared(access, &claims, &claim.ports) {
+            if !is_declared(access, claims, &claim.ports) {
                 self.host.declare_resource(KIND, claim.ports.to_string(), true);
             }
         }
-        if let Some(failure) = find_obstacle(access, &before.clone().with_edits(&edits, backend)) {
+        let predicted = before.clone().with_edits(&edits, backend);
+        // The rules of a stopped firewall open nothing.
+        let obstacle =
+            |ruleset: &Ruleset| find_obstacle(access, ruleset).filter(|_| open || is_active);
+        if let Some(failure) = obstacle(&predicted) {
             return Err(self.host.defer_failure(failure));
+        }
+        let is_checked = is_active && access.restricts();
+        if is_checked {
+            let defeats = find_exposures(backend, access, claims, &predicted).defeats;
+            self.report_defeats(access, defeats, has_ledger)?;
         }
         let after = self.apply_edits(backend, zone, before, &edits)?;
         // A former rule that is still saved remains the task's, so that it can be removed later.
@@ -110,23 +148,46 @@ impl Firewall<'_> {
                 self.host.track_existence(KIND, &claim.ports.to_string(), false);
             }
         }
-        if let Some(failure) = find_obstacle(access, &after) {
+        if let Some(failure) = obstacle(&after) {
             return Err(failure.into());
         }
-        if permanent && after.saved.is_empty() && !after.running.is_empty() {
-            self.host.warn(format!(
-                "this host has no saved {} rules, so the ports are set only until the next reboot",
-                backend.name()
-            ));
+        if !is_checked {
+            if permanent && open && is_active && after.saved.is_empty() {
+                self.host.warn(format!(
+                    "this host has no saved {} rules, so the ports are set only until the next reboot",
+                    backend.name()
+                ));
+            }
+            return Ok(FirewallRole { is_active, is_enforced: false });
         }
-        let is_restricted = !open || access.rules.iter().all(|rule| rule.source.is_some());
-        if permanent && is_restricted && backend == Backend::Nftables && !after.saved.is_empty() {
-            self.warn_if_not_loaded_at_boot();
+        let exposures = find_exposures(backend, access, claims, &after);
+        let is_enforced =
+            !exposures.is_open_by_default && (!permanent || self.is_loaded_at_boot(backend));
+        if is_enforced {
+            exposures.warnings.into_iter().for_each(|warning| self.host.warn(warning));
         }
-        // If ufw does not manage IPv6, it blocks all of it.
-        let checks_ipv6 = backend != Backend::Ufw && has_routable_ipv6_address();
-        for warning in exposure_warnings(access, &claims, &after, checks_ipv6) {
-            self.host.warn(warning);
+        Ok(FirewallRole { is_active, is_enforced })
+    }
+
+    /// Fails if rules that no task has defeat the restriction. A drift check reports them instead.
+    fn report_defeats(
+        &mut self,
+        access: &PortAccess<'_>,
+        defeats: Vec<String>,
+        has_ledger: bool,
+    ) -> Result<(), ModuleError> {
+        for defeat in defeats {
+            if self.host.is_drift_check() {
+                let ports: Vec<String> = access.ports.iter().map(ToString::to_string).collect();
+                let change = Change::new(Action::Update, KIND, ports.join(", "));
+                self.host.record_change(change.field("state", defeat, "restricted"));
+            } else if has_ledger {
+                let hint = "remove that rule, or add its source to this task's `sources`";
+                return Err(self.host.defer_failure(Failure::new(defeat).hint(hint)));
+            } else {
+                // The rule may be that of another task, whose sources add up with these.
+                self.host.warn(defeat);
+            }
         }
         Ok(())
     }
@@ -139,18 +200,18 @@ fn is_declared(access: &PortAccess<'_>, claims: &[PortClaim], ports: &OpenPorts)
 }
 
 /// Returns the rules that the task added for sources that it no longer declares, and that no other
-/// task needs. `edits` are the task's own pending changes.
-fn obsolete_rules(
+/// task needs. `edits` are the task's own pending changes, and `edited` has them.
+pub(super) fn obsolete_rules(
     access: &PortAccess<'_>,
     claims: &[PortClaim],
-    before: &Ruleset,
+    edited: &Ruleset,
     edits: &[Edit],
 ) -> Vec<OpenPorts> {
     let sources: Vec<Option<Network>> = access.rules.iter().map(|r| r.traffic().source).collect();
-    if !access.open && !sources.contains(&None) {
+    if !access.opens() && !sources.contains(&None) {
         return Vec::new();
     }
-    let edited = before.clone().with_edits(edits, access.backend);
+
     let mut obsolete: Vec<OpenPorts> = Vec::new();
     for claim in claims.iter().filter(|claim| claim.is_created) {
         let traffic = claim.ports.traffic();
@@ -161,7 +222,7 @@ fn obsolete_rules(
         let is_replaced = match claim.claimant {
             Claimant::Predecessor => true,
             Claimant::PossiblePredecessor => {
-                access.open && (access.rules.is_empty() || edits.iter().any(is_narrowed))
+                access.opens() && (access.rules.is_empty() || edits.iter().any(is_narrowed))
             }
             _ => false,
         };
@@ -188,7 +249,7 @@ fn obsolete_rules(
 /// should be closed.
 fn find_obstacle(access: &PortAccess<'_>, ruleset: &Ruleset) -> Option<Failure> {
     let find = |filters: &[Filter], traffic: &Traffic| {
-        let rule = if access.open {
+        let rule = if access.opens() {
             let mut lacking = filters.iter().filter(|filter| filter.lacks_rule_for(traffic));
             lacking.find_map(|filter| filter.blocking_rule(traffic))
         } else {
@@ -196,7 +257,7 @@ fn find_obstacle(access: &PortAccess<'_>, ruleset: &Ruleset) -> Option<Failure> 
         };
         rule.map(|rule| rule.description.clone())
     };
-    let (verb, effect) = if access.open { ("open", "blocks") } else { ("close", "opens") };
+    let (verb, effect) = if access.opens() { ("open", "blocks") } else { ("close", "opens") };
     let saved = if access.permanent { ruleset.saved.as_slice() } else { &[] };
     access.rules.iter().find_map(|ports| {
         let traffic = ports.traffic();
@@ -222,132 +283,6 @@ fn opening_rule<'a>(filters: &'a [Filter], traffic: &Traffic) -> Option<&'a Rule
     found
 }
 
-/// Returns the rules that let sources other than `allowed` pass all filters. `traffic` must be of
-/// one address family.
-fn exposing_rules(filters: &[&Filter], traffic: &Traffic, allowed: &[Traffic]) -> Vec<Rule> {
-    let is_expected = |matched: &Traffic| {
-        matched.source.is_some_and(Network::is_loopback)
-            || allowed.iter().any(|allowed| allowed.contains(matched))
-    };
-    let mut found = Vec::new();
-    for filter in filters {
-        let mut rules = filter.accepting_rules(traffic);
-        rules.retain(|(_, matched)| !is_expected(matched));
-        if rules.is_empty() {
-            return Vec::new();
-        }
-        found.push(rules);
-    }
-    // A filter that accepts everything by default explains nothing if another one is stricter.
-    let is_permissive = |rules: &[(&Rule, Traffic)]| {
-        rules.iter().any(|(rule, _)| rule.traffic == Traffic::ALL && !rule.is_conditional)
-    };
-    if !found.iter().all(|rules| is_permissive(rules)) {
-        found.retain(|rules| !is_permissive(rules));
-    }
-    found.into_iter().flatten().map(|(rule, _)| rule.clone()).collect()
-}
-
-/// The undeclared access that one rule or task allows.
-#[derive(Default)]
-struct Exposure {
-    ports: IndexSet<String>,
-    sources: IndexSet<String>,
-    is_certain: bool,
-    is_running: bool,
-}
-
-/// Returns a warning for each rule or task that keeps the ports open to undeclared sources.
-fn exposure_warnings(
-    access: &PortAccess<'_>,
-    claims: &[PortClaim],
-    ruleset: &Ruleset,
-    checks_ipv6: bool,
-) -> Vec<String> {
-    let (checked, allowed): (&[OpenPorts], Vec<Traffic>) = if access.open {
-        (access.ports, access.rules.iter().map(OpenPorts::traffic).collect())
-    } else {
-        (access.rules, Vec::new())
-    };
-    let saved = if access.permanent { ruleset.saved.as_slice() } else { &[] };
-    let mut exposures: IndexMap<String, Exposure> = IndexMap::new();
-    let mut seen_running: Vec<Traffic> = Vec::new();
-    for (filters, is_running) in [(ruleset.running.as_slice(), true), (saved, false)] {
-        let parts = checked
-            .iter()
-            .flat_map(|p| p.traffic().by_family().map(move |t| (p, t)).collect::<Vec<_>>());
-        for (ports, traffic) in parts {
-            let filters: Vec<&Filter> =
-                filters.iter().filter(|f| f.scope.contains(&traffic)).collect();
-            let is_ipv6 = traffic.source.is_some_and(|source| Network::ALL_IPV6.contains(source));
-            let mut rules = exposing_rules(&filters, &traffic, &allowed);
-            if filters.is_empty()
-                && is_running
-                && (checks_ipv6 || !is_ipv6)
-                && !allowed.iter().any(|allowed| allowed.contains(&traffic))
-            {
-                let (name, family) = (access.backend.name(), if is_ipv6 { "IPv6" } else { "IPv4" });
-                let description = format!("{name}, which does not filter {family}");
-                rules.push(Rule::accepting(traffic.clone(), description));
-            }
-            for rule in rules {
-                if is_running {
-                    seen_running.push(rule.traffic.clone());
-                } else if seen_running.contains(&rule.traffic) {
-                    continue;
-                }
-                let claim = claims.iter().find(|claim| {
-                    claim.is_needed()
-                        && !rule.is_conditional
-                        && claim.ports.traffic() == rule.traffic
-                });
-                let cause = match claim {
-                    Some(claim) if claim.claimant == Claimant::LoopItem && access.open => continue,
-                    Some(claim) => claim.task.clone(),
-                    None => rule.description,
-                };
-                let exposure = exposures.entry(cause).or_default();
-                exposure.ports.insert(OpenPorts { source: None, ..ports.clone() }.to_string());
-                let source = rule.traffic.source.or(ports.traffic().source);
-                exposure.sources.insert(match source {
-                    Some(source) => source.to_string(),
-                    None if rule.is_conditional => "other addresses".to_owned(),
-                    None => "every address".to_owned(),
-                });
-                exposure.is_certain |= !rule.is_conditional;
-                exposure.is_running |= is_running;
-            }
-        }
-    }
-    exposures.into_iter().map(|(cause, exposure)| exposure.describe(&cause)).collect()
-}
-
-impl Exposure {
-    fn describe(self, cause: &str) -> String {
-        let verb = match (self.is_certain, self.is_running) {
-            (true, true) if self.ports.len() == 1 => "is still",
-            (true, true) => "are still",
-            (true, false) => "will be",
-            (false, true) => "may still be",
-            (false, false) => "may be",
-        };
-        let list = |items: IndexSet<String>| Vec::from_iter(items).join(", ");
-        let time = if self.is_running { "" } else { " after a reload" };
-        format!(
-            "{} {verb} open to {}{time}, because of {cause}",
-            list(self.ports),
-            list(self.sources)
-        )
-    }
-}
-
-/// Returns true if the host has an IPv6 address of global scope, which includes private ones.
-fn has_routable_ipv6_address() -> bool {
-    // The file is missing if IPv6 is disabled.
-    let addresses = std::fs::read_to_string("/proc/net/if_inet6").unwrap_or_default();
-    addresses.lines().any(|line| line.split_whitespace().nth(3) == Some("00"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -359,29 +294,40 @@ mod tests {
 
     fn claim(name: &str, claimant: Claimant) -> PortClaim {
         let ports = OpenPorts::from_name(name).unwrap();
-        PortClaim { ports, claimant, task: "the task `other`".into(), is_created: true }
+        PortClaim {
+            ports,
+            claimant,
+            task: "the task `other`".into(),
+            is_created: true,
+            is_in_this_run: false,
+        }
     }
 
-    /// Opens port 80 with these `rules`. Returns the removed rules, then the warnings.
+    /// Opens port 80 with these `rules`. Returns the removed rules, the failures and the warnings.
     fn open(existing: &[&str], claims: &[PortClaim], rules: &[&str]) -> Vec<String> {
         let (backend, ports, rules) = (Backend::Nftables, parse(&["80"]), parse(rules));
         let access = PortAccess {
-            backend,
             zone: None,
             ports: &ports,
             rules: &rules,
-            open: true,
+            state: PortState::Open,
             permanent: true,
         };
         let before = Ruleset { running: vec![filter(existing)], saved: vec![filter(existing)] };
         let pending =
             |ports: &OpenPorts| Edit::new(ports.clone(), true, true).pending_in(&before, backend);
         let mut edits: Vec<Edit> = rules.iter().filter_map(pending).collect();
-        let removed = obsolete_rules(&access, claims, &before, &edits);
+        let removed =
+            obsolete_rules(&access, claims, &before.clone().with_edits(&edits, backend), &edits);
         edits.extend(removed.iter().map(|ports| Edit::new(ports.clone(), false, true)));
-        let warnings =
-            exposure_warnings(&access, claims, &before.with_edits(&edits, backend), true);
-        removed.iter().map(|ports| format!("- {ports}")).chain(warnings).collect()
+        let found = find_exposures(backend, &access, claims, &before.with_edits(&edits, backend));
+        let failures = found.defeats.into_iter().map(|defeat| format!("fails: {defeat}"));
+        removed
+            .iter()
+            .map(|ports| format!("- {ports}"))
+            .chain(failures)
+            .chain(found.warnings)
+            .collect()
     }
 
     const A: &str = "80/tcp from 10.0.0.1";
@@ -403,7 +349,9 @@ mod tests {
         );
         assert_eq!(
             open(&[B], &[claim(B, Claimant::PossiblePredecessor)], &[A]),
-            [format!("80/tcp is still open to 10.0.0.2, because of `{B}`")]
+            [
+                "80/tcp is still open to 10.0.0.2, because of an earlier version of the task `other`; `--prune` removes that rule"
+            ]
         );
     }
 

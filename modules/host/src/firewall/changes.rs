@@ -38,9 +38,10 @@ impl Edit {
         running.or(saved).map(|_| Edit { ports: self.ports.clone(), running, saved })
     }
 
-    fn to_change(&self) -> Change {
+    fn to_change(&self, is_firewall_running: bool) -> Change {
         let action = match (self.running, self.saved) {
             (Some(true), _) => Action::Create,
+            (None, Some(true)) if !is_firewall_running => Action::Create,
             (None, Some(true)) => Action::Update,
             _ => Action::Delete,
         };
@@ -127,12 +128,12 @@ impl Firewall<'_> {
             return Ok(before);
         }
         for edit in edits {
-            let change = edit.to_change();
+            let change = edit.to_change(!before.running.is_empty());
             self.host.before_port_change(&change, &edit.ports, backend, zone);
             self.host.record_change(change);
         }
         match backend {
-            Backend::Firewalld => self.change_firewalld(&before, edits, zone)?,
+            Backend::Firewalld => self.change_firewalld(&before, edits)?,
             Backend::Ufw => self.change_ufw(&before, edits)?,
             Backend::Nftables => self.change_nftables(&before, edits)?,
             Backend::Iptables => self.change_iptables(&before, edits)?,

@@ -1,5 +1,5 @@
 //! Opens and closes ports in firewalld's runtime and permanent configuration, through
-//! `firewall-cmd`.
+//! `firewall-cmd`, or `firewall-offline-cmd` while it is stopped.
 
 use super::changes::Edit;
 use super::rules::{Filter, Network, Removal, Rule, Ruleset, Selector, Traffic};
@@ -9,6 +9,9 @@ use super::{Firewall, OpenPorts};
 use crate::Command;
 use formats::shell::split_words;
 use protocol::outcome::{Failure, ModuleError};
+
+const ONLINE_PROGRAM: &str = "firewall-cmd";
+const OFFLINE_PROGRAM: &str = "firewall-offline-cmd";
 
 /// Zones that Docker and libvirt create for the host's own containers and guests.
 const GUEST_ZONES: [&str; 3] = ["docker", "libvirt", "libvirt-routed"];
@@ -32,30 +35,41 @@ pub(super) fn is_firewalld_running() -> bool {
 
 impl Firewall<'_> {
     pub(super) fn read_firewalld(&mut self, zone: Option<&str>) -> Result<Ruleset, ModuleError> {
-        // Each `firewall-cmd` call takes about a third of a second, so all zones are listed at once.
-        let mut running = parse_zones(&self.query_firewalld(&["--list-all-zones"])?);
-        let mut saved = parse_zones(&self.query_firewalld(&["--permanent", "--list-all-zones"])?);
+        // Each call takes about a third of a second, so all zones are listed at once.
+        let is_running = is_firewalld_running();
+        let (program, permanent): (&str, &[&str]) =
+            if is_running { (ONLINE_PROGRAM, &["--permanent"]) } else { (OFFLINE_PROGRAM, &[]) };
+        let listing =
+            self.query_firewalld(program, &[permanent, &["--list-all-zones"]].concat())?;
+        let (mut running, mut saved) = (Vec::new(), parse_zones(&listing));
+        if is_running {
+            running = parse_zones(&self.query_firewalld(program, &["--list-all-zones"])?);
+        }
         self.replay_zone_edits(&mut running, false)?;
         self.replay_zone_edits(&mut saved, true)?;
-        let name = match zone {
+        let zones = if is_running { &running } else { &saved };
+        let name = match zone.or_else(|| zone_of_interface(zones, &main_interface()?)) {
             Some(name) => name.to_owned(),
-            None => self.query_firewalld(&["--get-default-zone"])?.trim().to_owned(),
+            None => self.query_firewalld(program, &["--get-default-zone"])?.trim().to_owned(),
         };
-        if running.iter().all(|zone| zone.name != name) {
+        if zones.iter().all(|zone| zone.name != name) {
             let failure = Failure::new(format!("firewalld has no zone `{name}`"));
             return Err(self.host.defer_failure(failure));
         }
         let filter = |zones: &[Zone]| zone_filter(zones, &name, &|name| read_service(name, 0));
-        Ok(Ruleset { running: vec![filter(&running)], saved: vec![filter(&saved)] })
+        Ok(Ruleset {
+            running: Vec::from_iter(is_running.then(|| filter(&running))),
+            saved: vec![filter(&saved)],
+        })
     }
 
-    fn query_firewalld(&mut self, options: &[&str]) -> Result<String, ModuleError> {
+    fn query_firewalld(&mut self, program: &str, options: &[&str]) -> Result<String, ModuleError> {
         // A plan does not change firewalld, so its tasks can share the answers.
         let output = self.host.query_cached(&Command {
             environment: vec![("LC_ALL".into(), "C".into())],
-            ..Command::new(["firewall-cmd"].iter().chain(options).copied())
+            ..Command::new([program].iter().chain(options).copied())
         })?;
-        let error_context = "cannot read the firewall's rules with `firewall-cmd`";
+        let error_context = &format!("cannot read the firewall's rules with `{program}`");
         Ok(self.host.require_answer(output, error_context)?.stdout_text())
     }
 
@@ -63,8 +77,10 @@ impl Firewall<'_> {
         &mut self,
         before: &Ruleset,
         edits: &[Edit],
-        zone: Option<&str>,
     ) -> Result<(), ModuleError> {
+        let zone = before.saved.iter().flat_map(|filter| &filter.name).next().map(String::as_str);
+        let is_running = !before.running.is_empty();
+        let program = if is_running { ONLINE_PROGRAM } else { OFFLINE_PROGRAM };
         for (open, permanent) in [(true, false), (true, true), (false, false), (false, true)] {
             let filters = if permanent { &before.saved } else { &before.running };
             let is_selected =
@@ -87,8 +103,8 @@ impl Firewall<'_> {
                 }
             }
             if !settings.is_empty() {
-                let mut argv = vec!["firewall-cmd".to_string()];
-                argv.extend(permanent.then(|| "--permanent".to_string()));
+                let mut argv = vec![program.to_string()];
+                argv.extend((permanent && is_running).then(|| "--permanent".to_string()));
                 argv.extend(zone.map(|zone| format!("--zone={zone}")));
                 let option = if open { "add" } else { "remove" };
                 argv.extend(
@@ -97,7 +113,7 @@ impl Firewall<'_> {
                 let verb = if open { "open" } else { "close" };
                 self.run_change(argv, &format!("firewalld cannot {verb} ports"))?;
             }
-            let config = ZoneConfig { program: "firewall-cmd", zone, is_permanent: permanent };
+            let config = ZoneConfig { program, zone, is_permanent: permanent };
             for (kind, value) in settings {
                 self.simulate_zone(
                     config,
@@ -107,6 +123,24 @@ impl Firewall<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns the interface of the default route with the lowest metric.
+fn main_interface() -> Option<String> {
+    let routes = std::fs::read_to_string("/proc/net/route").ok()?;
+    let default_route = |line: &str| match line.split_whitespace().collect::<Vec<_>>().as_slice() {
+        [name, "00000000", _, _, _, _, metric, "00000000", ..] => {
+            Some((metric.parse::<u32>().ok()?, (*name).to_owned()))
+        }
+        _ => None,
+    };
+    routes.lines().filter_map(default_route).min().map(|(_, name)| name)
+}
+
+fn zone_of_interface<'a>(zones: &'a [Zone], interface: &str) -> Option<&'a str> {
+    let has_interface =
+        |zone: &&Zone| zone.values("interfaces").iter().any(|name| name == interface);
+    zones.iter().find(has_interface).map(|zone| zone.name.as_str())
 }
 
 fn rich_rule(ports: &OpenPorts, source: &str) -> String {
@@ -139,7 +173,7 @@ fn zone_filter(zones: &[Zone], name: &str, services: ServiceLookup<'_>) -> Filte
     }
     let zone = zones.iter().filter(|zone| zone.name == name);
     rules.extend(zone.flat_map(|zone| zone_rules(zone, services)));
-    Filter { name: Vec::new(), scope: Traffic::ALL, rules }
+    Filter { name: vec![name.to_owned()], scope: Traffic::ALL, rules }
 }
 
 /// Returns a zone's rules in the order in which firewalld applies them.
@@ -161,10 +195,12 @@ fn zone_rules(zone: &Zone, services: ServiceLookup<'_>) -> Vec<Rule> {
         rules.push((0, Rule { removal: Removal::AnyPart, ..rule }));
     }
     for name in zone.values("services") {
-        // A service may be limited to a destination, and is no substitute for a declared port.
-        let selector = Selector { alternatives: services(name), is_conditional: true };
+        let alternatives = services(name);
+        // Nothing is certain about a service whose file cannot be read.
+        let selector =
+            Selector { is_conditional: alternatives.contains(&Traffic::ALL), alternatives };
         let parsed = selector.to_rules(true, &describe(format!("service {name}")), &[]);
-        rules.extend(parsed.into_iter().map(|rule| (0, rule)));
+        rules.extend(parsed.into_iter().map(|rule| (0, Rule { is_by_service: true, ..rule })));
     }
     for name in zone.values("protocols") {
         let description = describe(format!("protocol {name}"));

@@ -1,22 +1,27 @@
-//! Opens and closes ports in the host's active firewall: firewalld, ufw, nftables or iptables.
+//! Opens and closes ports in firewalld, ufw, nftables or iptables, and restricts them without a firewall.
 
 pub(crate) mod access;
 mod changes;
+mod enforcement;
+mod exposure;
+mod filter_entries;
 mod firewalld;
 mod iptables;
 mod nftables;
 mod nftables_json;
 mod planned;
+pub(crate) mod port_filter;
 pub mod published;
 mod rules;
 pub(crate) mod simulation;
 mod ufw;
-pub(crate) mod unfiltered;
 pub mod zones;
 
 use super::{Command, Host, Output};
 use crate::files::{Content, DesiredPath, Entry, encoding};
+use crate::services::systemd::Scope;
 pub use access::PortAccess;
+pub use enforcement::PortState;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 pub use simulation::firewalld::{ZoneConfig, ZoneEdit};
@@ -24,8 +29,7 @@ pub use simulation::iptables::{IptablesEdit, IptablesTable, RulePresence, Simula
 pub use simulation::ufw::UfwEdit;
 use std::fmt;
 use std::net::IpAddr;
-use std::path::Path;
-pub use unfiltered::declare_without_firewall;
+use std::path::{Path, PathBuf};
 
 pub(crate) use access::{Claimant, PortClaim};
 pub(crate) use changes::Edit;
@@ -132,6 +136,16 @@ impl OpenPorts {
         self.protocol == other.protocol && self.first <= other.last && other.first <= self.last
     }
 
+    /// Returns the words by which an nft rule selects the ports and the source.
+    fn nft_condition(&self) -> Vec<String> {
+        let source = self
+            .source
+            .iter()
+            .flat_map(|source| [if source.contains(':') { "ip6" } else { "ip" }, "saddr", source]);
+        let range = self.format_ports('-');
+        source.chain([self.protocol.as_str(), "dport", &range]).map(String::from).collect()
+    }
+
     /// Formats the port, or the range with `separator` between its bounds.
     fn format_ports(&self, separator: char) -> String {
         if self.first == self.last {
@@ -180,7 +194,7 @@ impl Firewall<'_> {
     /// Detects the active firewall. Returns `None` if nothing filters incoming traffic.
     ///
     /// # Errors
-    /// Returns `ModuleError::Unknown` in a plan that would install or stop a firewall.
+    /// Returns `ModuleError::Unknown` in a plan that would install, start or stop a firewall.
     pub fn detect(&mut self) -> Result<Option<Backend>, ModuleError> {
         self.require_no_stopped_service()?;
         if firewalld::is_firewalld_running() {
@@ -196,6 +210,7 @@ impl Firewall<'_> {
             return Ok(Some(Backend::Iptables));
         }
         self.require_known_ruleset()?;
+        self.require_no_started_service()?;
         let overlay = self.host.overlay();
         let planned = overlay.states_of(super::packages::PACKAGE_KIND).find(|(name, state)| {
             ["firewalld", "ufw", "nftables", "iptables-persistent"].contains(name)
@@ -209,19 +224,26 @@ impl Firewall<'_> {
         }
     }
 
-    /// Opens or closes the given ports, and records one change for each port range that differs.
-    pub fn converge(
+    /// Opens ports in one firewall, for the lockout guard.
+    pub(crate) fn open(
         &mut self,
         backend: Backend,
-        port_ranges: &[OpenPorts],
-        open: bool,
-        permanent: bool,
-        zone: Option<&str>,
+        ports: &[OpenPorts],
     ) -> Result<(), ModuleError> {
-        let without_source = |rule: &OpenPorts| OpenPorts { source: None, ..rule.clone() };
-        let ports: Vec<OpenPorts> = port_ranges.iter().map(without_source).collect();
-        let rules = port_ranges;
-        self.converge_access(&PortAccess { backend, zone, ports: &ports, rules, open, permanent })
+        let access =
+            PortAccess { zone: None, ports, rules: ports, state: PortState::Open, permanent: true };
+        self.converge_access(backend, &access, None).map(drop)
+    }
+
+    /// Returns true if a unit loads the firewall's saved rules at boot. Without systemd that cannot be
+    /// checked, and is assumed.
+    fn is_loaded_at_boot(&mut self, backend: Backend) -> bool {
+        let mut units = RULE_LOADING_UNITS.iter().filter(|(_, loaded)| *loaded == backend);
+        !self.host.runs_systemd()
+            || units.any(|(name, _)| {
+                let unit = self.host.units(Scope::System).observe(&format!("{name}.service"));
+                unit.is_ok_and(|unit| unit.enabled() == Some(true))
+            })
     }
 
     /// Runs a modifying command, except in a plan. Fails with the message `error_context` if its
@@ -278,11 +300,14 @@ fn none_if_unknown(error: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
     }
 }
 
-/// Returns true if `program` is in one of the standard `bin` or `sbin` directories.
+/// Finds a program in the standard `bin` and `sbin` directories.
+fn program_path(program: &str) -> Option<PathBuf> {
+    let directories = ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].into_iter();
+    directories.map(|directory| Path::new(directory).join(program)).find(|path| path.exists())
+}
+
 fn has_program(program: &str) -> bool {
-    ["/usr/sbin", "/sbin", "/usr/bin", "/bin"]
-        .iter()
-        .any(|directory| Path::new(directory).join(program).exists())
+    program_path(program).is_some()
 }
 
 #[cfg(test)]

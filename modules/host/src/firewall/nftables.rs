@@ -1,11 +1,11 @@
 //! Opens and closes ports in a user-managed nftables ruleset.
 
 use super::changes::Edit;
+use super::filter_entries::TABLE;
 use super::nftables_json::parse_filters;
 use super::rules::{Filter, Removal, Ruleset};
 use super::{Firewall, OpenPorts, has_program};
 use crate::files::{DesiredPath, Entry, encoding};
-use crate::services::systemd::Scope;
 use crate::{Command, Output};
 use protocol::outcome::ModuleError;
 use serde_json::Value as Json;
@@ -47,11 +47,11 @@ impl Firewall<'_> {
         self.without_iptables_chains(parse_filters(&json, None))
     }
 
-    /// Drops the chains that iptables manages. Their names alone do not prove that, because an
+    /// Drops the port filter, and the chains that iptables manages. Their names alone do not prove that, because an
     /// administrator may use the same names.
     fn without_iptables_chains(&mut self, chains: Vec<Filter>) -> Result<Vec<Filter>, ModuleError> {
         let mut own = Vec::new();
-        for chain in chains {
+        for chain in chains.into_iter().filter(|chain| chain.name[1] != TABLE) {
             let program = match chain.name.join(" ").as_str() {
                 "ip filter INPUT" => Some("iptables"),
                 "ip6 filter INPUT" => Some("ip6tables"),
@@ -84,16 +84,6 @@ impl Firewall<'_> {
             return Ok(());
         }
         Err(ModuleError::Unknown(format!("the firewall's rules (an earlier task changes {file})")))
-    }
-
-    pub(super) fn warn_if_not_loaded_at_boot(&mut self) {
-        // The host may load the ruleset in another way, or have no systemd.
-        let service = self.host.units(Scope::System).observe("nftables.service");
-        if service.is_ok_and(|service| service.enabled() == Some(false)) {
-            self.host.warn(
-                "nftables.service is not enabled, so every port may be open after a reboot".into(),
-            );
-        }
     }
 
     pub(super) fn read_nftables(&mut self) -> Result<Ruleset, ModuleError> {
@@ -130,6 +120,9 @@ impl Firewall<'_> {
         let Some(json) =
             output.ok().and_then(|output| serde_json::from_slice::<Json>(&output.stdout).ok())
         else {
+            if running.is_empty() {
+                return Ok(Vec::new());
+            }
             self.host.warn(format!(
                 "cannot check which ports are open after a reboot: `unshare -n nft -f {file}` fails"
             ));
@@ -256,14 +249,8 @@ fn with_include(text: &str) -> String {
 
 /// Returns the words of the nft command that opens these ports in a chain.
 fn insert_command(chain: &Filter, ports: &OpenPorts) -> Vec<String> {
-    let mut words = vec!["insert", "rule"];
-    words.extend(chain.name.iter().map(String::as_str));
-    if let Some(source) = &ports.source {
-        words.extend([if source.contains(':') { "ip6" } else { "ip" }, "saddr", source]);
-    }
-    let range = ports.format_ports('-');
-    words.extend([&ports.protocol, "dport", &range, "accept"]);
-    words.into_iter().map(String::from).collect()
+    let words = ["insert", "rule"].map(String::from).into_iter().chain(chain.name.iter().cloned());
+    words.chain(ports.nft_condition()).chain(["accept".to_owned()]).collect()
 }
 
 /// Parses a line of `PERSISTENT_RULES_FILE` into the name of its chain and its ports.

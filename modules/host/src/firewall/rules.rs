@@ -150,6 +150,8 @@ pub(super) struct Rule {
     pub(super) accepts: bool,
     /// True if it also depends on something else, such as an interface.
     pub(super) is_conditional: bool,
+    /// True if it names a service, whose ports may change. It is no substitute for a declared port.
+    pub(super) is_by_service: bool,
     /// A noun phrase by which an administrator can find the rule.
     pub(super) description: String,
     pub(super) removal: Removal,
@@ -170,12 +172,27 @@ impl Rule {
     /// Creates an accepting rule that cannot be removed, such as a default policy.
     pub(super) fn accepting(traffic: Traffic, description: String) -> Rule {
         let removal = Removal::Impossible;
-        Rule { traffic, accepts: true, is_conditional: false, description, removal }
+        Rule {
+            traffic,
+            accepts: true,
+            is_conditional: false,
+            is_by_service: false,
+            description,
+            removal,
+        }
+    }
+
+    /// Returns true if it accepts everything of an address family, as a default policy does.
+    pub(super) fn is_default(&self) -> bool {
+        let families = [Network::ALL_IPV4, Network::ALL_IPV6].map(Traffic::of_source);
+        self.accepts
+            && !self.is_conditional
+            && families.iter().any(|all| self.traffic.contains(all))
     }
 
     /// Returns true if it always accepts certain ports, as opposed to all of them.
     pub(super) fn opens_ports(&self) -> bool {
-        self.accepts && !self.is_conditional && self.traffic.first > 0
+        self.accepts && !self.is_conditional && !self.is_by_service && self.traffic.first > 0
     }
 }
 
@@ -342,6 +359,7 @@ impl Selector {
             traffic: traffic.clone(),
             accepts,
             is_conditional: self.is_conditional,
+            is_by_service: false,
             description: description.to_owned(),
             removal: if is_removable {
                 Removal::Whole(handle.to_vec())

@@ -30,6 +30,7 @@ pub(crate) mod job_records;
 pub mod journal;
 mod loading;
 pub(crate) mod loop_item;
+mod managed;
 mod membership;
 mod merge;
 pub(crate) mod model;

@@ -1,6 +1,7 @@
 //! The state files on a host, apart from the ledger and the journal, which build on this module.
 
 pub mod applied_plans;
+pub(crate) mod chains;
 pub(crate) mod failed_attempts;
 pub(crate) mod journal_files;
 pub mod leftovers;

@@ -3,6 +3,7 @@
 pub mod devices;
 pub mod kernel;
 pub mod mount_check;
+mod mount_hiding;
 mod mount_holders;
 pub(crate) mod mount_options;
 mod mount_records;

@@ -80,25 +80,6 @@ impl Mounts<'_> {
         self.host.mounts_within(&real_path).into_iter().find(|other| *other != real_path)
     }
 
-    /// Warns if mounting `line` hides files that are in its mount point. Call it before mounting.
-    pub fn warn_about_hidden_files(&mut self, line: &FstabEntry) -> Result<(), ModuleError> {
-        let path = Path::new(&line.path);
-        // An overlay usually has the mount point as one of its layers.
-        let shows_same_files = line.fstype == "overlay"
-            || line.is_bind() && is_same_file(path, Path::new(&line.source));
-        if shows_same_files || line.fstype == "swap" || self.active_mount_at(path)?.is_some() {
-            return Ok(());
-        }
-        // The mount point may be a file, or have content that a plan does not know yet.
-        if let Ok(Some(names)) = self.host.files().summarise_entries(path) {
-            self.host.warn(format!(
-                "mounting {} at {} hides the files that are already there: {names}",
-                line.source, line.path
-            ));
-        }
-        Ok(())
-    }
-
     /// Fails if other file systems are mounted below `path`.
     pub(super) fn require_no_submounts(&mut self, path: &Path) -> Result<(), ModuleError> {
         let Some(submount) = self.first_submount(path) else { return Ok(()) };

@@ -173,6 +173,7 @@ kinds! {
         .open()
         .always_declared()
         .prone_to_side_effects();
+    PortFilter("port filter", &["state"]).open().always_declared().prone_to_side_effects();
     IptablesRule("rule", &["state"]).through(Mechanism::Iptables);
     IptablesChain("chain", &["state", "policy", "rules"]).through(Mechanism::Iptables);
     Ufw("firewall", &["state", "logging", "default"]).through(Mechanism::Ufw);

@@ -58,6 +58,10 @@ pub enum FilePartKind {
     Password,
     /// An INI section, by its name.
     Section,
+    /// A key of a TOML file, by its dotted path.
+    TomlKey,
+    /// A key of a JSON file, by its dotted path.
+    JsonKey,
 }
 
 impl Part {
@@ -76,6 +80,7 @@ impl Part {
             FilePartKind::Setting | FilePartKind::KernelParameter => "setting",
             FilePartKind::Password => "password",
             FilePartKind::Section => "section",
+            FilePartKind::TomlKey | FilePartKind::JsonKey => "key",
         };
         Part { kind: Some(kind), ..Part::new(noun, key) }
     }

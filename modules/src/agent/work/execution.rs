@@ -137,6 +137,7 @@ pub(super) fn execute_request(
     }
     let start_entry = records.start_entry.take_if(|_| live);
     host.begin_module_run(ModuleRun { start_entry, ..module_run(&request, timeout) });
+    host.set_task_secrets(records.secrets.clone());
     if let Some(task) = tracked_task(&request, traits, records.secrets.clone()) {
         host.track(records.ledger.add_context(task));
     }

@@ -1,16 +1,16 @@
-//! The `firewall` module: opens or closes ports in whichever firewall the host runs.
+//! The `firewall` module: opens, restricts or closes ports, whichever firewall the host has.
 
 use contract::{arguments, module};
 use host::Host;
 use host::firewall::published::PUBLISHED_PORT_HINT;
-use host::firewall::{Backend, OpenPorts, PortAccess, declare_without_firewall};
+use host::firewall::{Backend, OpenPorts, PortAccess, PortState};
 use protocol::arguments::Arguments;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 
 choices! {
-    pub enum State { Present = "present" | "open" | "opened" | "enabled", Absent = "absent" | "closed" | "disabled" }
+    pub enum State { Present = "present" | "open" | "opened" | "enabled", Closed = "closed" | "disabled", Absent = "absent" }
 }
 
 choices! {
@@ -25,13 +25,14 @@ arguments! {
         /// Source addresses or networks to allow. Defaults to all sources. An empty list allows
         /// nobody.
         sources ["source"]: Option<Vec<String>>,
-        /// Whether the ports should be open.
+        /// `closed` makes the ports unreachable. `absent` only removes their rules, which leaves them
+        /// open if no firewall runs.
         state: State = State::Present,
         /// Make the change persist across reboots.
         permanent: bool = true,
-        /// firewalld zone. Defaults to firewalld's default zone.
+        /// firewalld zone. Defaults to the zone of the interface with the default route.
         zone: Option<String>,
-        /// Firewall to configure. Defaults to the active one.
+        /// Firewall to configure. Defaults to the active one, or else to all that are installed.
         backend: BackendChoice = BackendChoice::Auto,
     }
 }
@@ -52,12 +53,11 @@ module! {
             .or(task.resources(Kind::Port, "{ports}"))
             .removed_if(task.is("state", &["absent", "closed", "disabled"]))
     },
-    doc: "Opens or closes ports in the host's active firewall (firewalld, ufw, nftables or \
-          iptables), both immediately and for the next boot. If `sources` changes, the rules that \
-          the task added for its former sources are removed. Rules of administrators and of other \
-          tasks stay, and a warning names any that keep the ports open to other sources. If no firewall is active, every port \
-          is already open, so the module only warns. Ports that containers publish bypass the \
-          host's firewall: trying to close one fails, with a hint on how to restrict it.",
+    doc: "Makes ports reachable from exactly the given sources, now and after a reboot. It configures \
+          firewalld, ufw, nftables or iptables, even if that is stopped. If no firewall enforces `sources` or \
+          `state: closed`, a small nftables table drops new connections to those ports, and to no others.\n\n\
+          The sources of several tasks add up. If `sources` changes, the task's former rules are removed. The \
+          task fails if a rule that no task declares, or a container that publishes the port, defeats the restriction.",
     examples: [
         r#"{"ports": ["9999/tcp", "46656-46658/tcp"]}"#,
         r#"{"ports": "5432/tcp", "sources": ["10.0.0.0/8"]}"#,
@@ -79,52 +79,46 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let port_ranges = parse_ports(args, &[None])?;
     let port_rules = parse_ports(args, &requested_sources(args))?;
     let backend = match args.backend {
-        BackendChoice::Auto => host.firewall().detect()?,
+        BackendChoice::Auto => None,
         BackendChoice::Firewalld => Some(Backend::Firewalld),
         BackendChoice::Ufw => Some(Backend::Ufw),
         BackendChoice::Nftables => Some(Backend::Nftables),
         BackendChoice::Iptables => Some(Backend::Iptables),
     };
-    let ports: Vec<String> = port_rules.iter().map(OpenPorts::to_string).collect();
-    let outcome = Outcome::new()
-        .with("ports", ports)
-        .with("state", args.state.word())
-        .with("backend", backend.map(Backend::name));
-    let Some(backend) = backend else {
-        let (zone, open) = (args.zone.as_deref(), args.state == State::Present);
-        declare_without_firewall(host, &port_ranges, &port_rules, zone, open);
-        let message = "no firewall runs on this host; every port is open";
-        return Ok(outcome.with("msg", message).warn(message));
-    };
-    // Packets to published ports never reach the rules that this module writes.
-    let affected = if args.state == State::Present && port_rules.is_empty() {
-        &port_ranges
-    } else {
-        &port_rules
-    };
-    let outcome = match host.first_published_port(affected)? {
-        Some(port) if args.state == State::Absent && !host.filters_container_traffic()? => {
-            let failure = Failure::new(format!(
-                "{port} cannot be closed in {}: a container publishes it, which bypasses the firewall",
-                backend.name()
-            ));
-            return Err(failure.hint(PUBLISHED_PORT_HINT).into());
-        }
-        Some(port) => outcome.warn(format!(
-            "{} does not control {port}: a container publishes it; {PUBLISHED_PORT_HINT}",
-            backend.name()
-        )),
-        None => outcome,
-    };
-    host.firewall().converge_access(&PortAccess {
-        backend,
+    let access = PortAccess {
         zone: args.zone.as_deref(),
         ports: &port_ranges,
         rules: &port_rules,
-        open: args.state == State::Present,
+        state: match args.state {
+            State::Present => PortState::Open,
+            State::Closed => PortState::Closed,
+            State::Absent => PortState::Absent,
+        },
         permanent: args.permanent,
-    })?;
-    Ok(outcome)
+    };
+    if access.restricts() {
+        require_unpublished(&port_ranges, host)?;
+    }
+    let active = host.firewall().enforce(backend, &access)?;
+    let ports: Vec<String> = port_rules.iter().map(OpenPorts::to_string).collect();
+    Ok(Outcome::new()
+        .with("ports", ports)
+        .with("state", if args.state == State::Present { "present" } else { "absent" })
+        .with("backend", backend.or(active).map(Backend::name)))
+}
+
+/// Fails if a container publishes one of the ports. Such packets never reach the host's input rules.
+fn require_unpublished(ports: &[OpenPorts], host: &mut Host) -> Result<(), ModuleError> {
+    let Some(port) = host.first_published_port(ports)? else { return Ok(()) };
+    if host.filters_container_traffic()? {
+        host.warn(format!(
+            "a container publishes {port}, so only the chain DOCKER-USER restricts it"
+        ));
+        return Ok(());
+    }
+    let message =
+        format!("cannot restrict {port}: a container publishes it, which bypasses the firewall");
+    Err(host.defer_failure(Failure::new(message).hint(PUBLISHED_PORT_HINT)))
 }
 
 /// Returns the task's sources, with `None` for all sources. Blank ones, as from a template without

@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::firewall::published::PUBLISHED_PORT_HINT;
-use host::firewall::{OpenPorts, UfwEdit};
+use host::firewall::{Backend, OpenPorts, UfwEdit};
 use host::system::settings::Setting;
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -169,7 +169,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         set_rule(args, rule, host)?;
     }
     match args.state {
-        Some(State::Enabled) => set_enabled(true, host)?,
+        Some(State::Enabled) => {
+            set_enabled(true, host)?;
+            host.firewall().hand_over(Backend::Ufw)?;
+        }
         Some(State::Disabled) => set_enabled(false, host)?,
         Some(State::Reloaded) => {
             run_state_command(args.state, &["ufw", "reload"], host)?;

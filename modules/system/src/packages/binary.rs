@@ -31,7 +31,7 @@ contract::arguments! {
         src: Option<String>,
         /// If true, `src` is on the host.
         remote_src: bool = false,
-        /// The URL of the program, or of an archive that contains it.
+        /// The URL of the program, or of an archive that contains it. Plain HTTP needs `checksum`.
         url: Option<String>,
         /// The path or glob pattern of the program inside the archive. Defaults to the file with
         /// the program's name.
@@ -72,6 +72,7 @@ contract::module! {
     traits: [
         completed_on_controller,
         downloads_content,
+        keeps_large_predecessor,
         owns_files,
         reads_controller_files,
         runs_partly_on_controller,
@@ -82,7 +83,7 @@ contract::module! {
     doc: "Installs a single program from a file or URL, extracting it from an archive if \
           necessary. The old program is replaced atomically, so running processes keep using the \
           old file. A symlink at `path` is replaced too, unless it leads to the wanted program. The \
-          mode defaults to 0755.\n\n\
+          mode defaults to 0755. An undo restores the previous program, whatever its size.\n\n\
           Unless its mode is not executable, the file must be a program for the host's operating \
           system and processor, or a script that starts with `#!`. Before it replaces anything, an apply checks its `version`, and that \
           it finds its shared libraries if the old program does. A plan never runs the new program.",
@@ -207,7 +208,21 @@ fn read_source(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError
     match (&args.blob, &args.url, &args.src) {
         (_, Some(_), Some(_)) => Err(ModuleError::failed("`src` and `url` are mutually exclusive")),
         (Some(hash), ..) => host.fetch_content(hash),
-        (None, Some(url), None) => download(args, host, url),
+        (None, Some(url), None) => {
+            let is_plain = url
+                .trim_start()
+                .get(..7)
+                .is_some_and(|scheme| scheme.eq_ignore_ascii_case("http://"));
+            if is_plain && args.checksum.as_deref().is_none_or(str::is_empty) {
+                let failure = Failure::new(
+                    "a download over plain HTTP needs a `checksum`, because anybody on the way can replace it",
+                );
+                return Err(failure
+                    .hint("set `checksum` to `sha256:HEX`, or use an https:// URL")
+                    .into());
+            }
+            download(args, host, url)
+        }
         (None, None, Some(src)) if args.remote_src => {
             let missing = || ModuleError::failed(format!("{src} does not exist on the host"));
             host.inherit_privacy(Path::new(src));

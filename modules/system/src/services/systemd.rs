@@ -4,6 +4,7 @@ use contract::{arguments, module};
 use host::Host;
 use host::files::{DesiredPath, Entry, FileKind};
 use host::services::systemd::{ConvergedUnit, DesiredUnit, RunState, Scope, full_unit_name};
+use host::services::systemd::{Readiness, Unit};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::Path;
@@ -110,10 +111,33 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let unit = resolve_unit_name(name, args, host)?;
     let converged = host.units(scope).converge(&unit, &desired)?;
     check_health(&unit, &converged, desired.run, scope, host)?;
+    if host.has_changes() && converged.unit.is_running() && !offline {
+        if scope == Scope::System {
+            host.firewall().hand_over_to_unit(&unit)?;
+        }
+        let was_left_running =
+            desired.run == Some(RunState::Started) && converged.found.is_running();
+        if desired.run.is_some() && !was_left_running && !desired.no_block {
+            wait_until_ready(&unit, &converged.unit, scope, host)?;
+        }
+    }
     let unit_before = converged.found;
     // As in Ansible, `status` is the unit's state before the task.
     let outcome = service_outcome(name, args.state, args.enabled, host.unit_status(&unit_before));
     Ok(if offline { outcome.warn(OFFLINE_WARNING) } else { outcome })
+}
+
+/// In an apply, waits for the readiness check that a `systemd_unit` task has declared for the unit.
+fn wait_until_ready(
+    name: &str,
+    unit: &Unit,
+    scope: Scope,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    // The task may have used an alias.
+    let name = Some(unit.property("Id")).filter(|id| !id.is_empty()).unwrap_or(name);
+    let check = if host.is_live() { Readiness::of_unit(host, scope, name, unit) } else { None };
+    check.map_or(Ok(()), |check| check.wait(host, scope, name))
 }
 
 /// Warns about a unit that is not in order although the task succeeds, as it does in Ansible.

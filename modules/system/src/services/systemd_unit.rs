@@ -1,30 +1,32 @@
 //! The `systemd_unit` module: manages a unit file together with the running unit.
 
+mod activation;
 mod drop_ins;
+mod inputs;
 mod ready;
 mod render;
+mod secret_environment;
 mod startable;
 
 use crate::services::systemd::ManagerScope;
+use activation::Activation;
 use contract::{arguments, module};
 use drop_ins::with_drop_ins;
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::services::systemd::{
-    DesiredUnit, Readiness, RunState, Scope, Unit, UnitInputs, full_unit_name,
+    DesiredUnit, Health, Readiness, RunState, Scope, Unit, UnitInputs, full_unit_name,
 };
 use host::{Command, Host};
+use inputs::inputs;
 use protocol::change::{Action, Change};
 use protocol::choices;
 use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::value::Map;
+use protocol::value::{Map, Value};
 use render::render_unit;
+use secret_environment::SecretEnvironment;
 use startable::{require_accounts, require_environment_files, require_program};
 use std::path::{Path, PathBuf};
-
-/// Where systemd looks for a program that a unit names without a path.
-const PROGRAM_DIRECTORIES: [&str; 6] =
-    ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
 choices! {
     pub enum State {
@@ -44,24 +46,26 @@ arguments! {
         /// The `[Service]` section. `Environment` may be a dictionary, whose values are taken
         /// literally. Quote octal values such as `UMask`.
         service: Option<Map>,
+        /// The program and its arguments as a list, instead of `ExecStart`. Each item is passed exactly as
+        /// written, including spaces, `%` and `$`.
+        argv: Option<Value>,
         /// The `[Timer]` section.
         timer: Option<Map>,
         /// The `[Socket]` section.
         socket: Option<Map>,
         /// The `[Install]` section.
         install: Option<Map>,
-        /// If true, start the unit at boot. Has no effect on a unit without `[Install]`.
+        /// If true, start the unit at boot, unless a timer or socket activates it.
         enabled: bool = true,
-        /// The desired state. `absent` stops and disables the unit and removes its file. No state
-        /// leaves a service to its timer or socket, so install such a service with `template`.
-        state: State = State::Started,
-        /// If true, restart a running unit if its file, its program or a watched path has changed
-        /// since it started.
+        /// The desired state. The default is `started`, but a job is only installed: a service that a timer
+        /// runs, or a oneshot without `[Install]` and `RemainAfterExit`. `absent` stops and disables the
+        /// unit and removes its file.
+        state: Option<State>,
+        /// If true, restart a running unit if one of its files has changed since it started.
         restart_on_change: bool = true,
-        /// Paths that trigger a restart if they have changed since the unit started. Directories
-        /// are watched recursively. List the unit's `EnvironmentFile`, and a script that it passes
-        /// to an interpreter. Deleting a path or mounting over it counts as a change if an earlier
-        /// apply has seen the path.
+        /// Further paths that trigger a restart, such as a configuration file that the command line does
+        /// not name. Directories are watched recursively. Deleting a path or mounting over it counts as a
+        /// change if an earlier apply has seen the path.
         watch: Option<Vec<String>>,
         /// The directory for the unit file. Defaults to `/etc/systemd/system`, or
         /// `~/.config/systemd/user` for a user unit.
@@ -77,7 +81,10 @@ arguments! {
         ready_host: String = "localhost".to_string(),
         /// The service is ready when this HTTP URL answers with a status of 2xx.
         ready_url: Option<String>,
-        /// A regular expression that the answer of `ready_url` must match.
+        /// The service is ready when this shell command succeeds within 30 seconds. It runs as the unit's
+        /// user, and must change nothing. Plans, drift and undo run it only once an apply has recorded it.
+        ready_command: Option<String>,
+        /// A regular expression that the answer of `ready_url` or `ready_command` must match.
         ready_pattern: Option<String>,
         /// How many seconds the service may take to become ready.
         ready_timeout: u64 = 120,
@@ -89,7 +96,7 @@ arguments! {
 module! {
     name: "systemd_unit", collection: "engine", aliases: [], effects: World,
     foresight: Declares,
-    traits: [defines_systemd_unit, owns_files, removal_argument = Some(("state", "absent"))],
+    traits: [consults_earlier_tasks, defines_systemd_unit, owns_files, removal_argument = Some(("state", "absent"))],
     resources: |task| {
         let directory = match (task.text("path"), task.text("scope")) {
             (Some(path), _) => path.trim_end_matches('/'),
@@ -102,26 +109,35 @@ module! {
         file.renamed(|name| format!("{directory}/{}", full_unit_name(name)))
             .and(unit.updated().described_by(&["state", "enabled"]))
     },
-    doc: "Manages a whole systemd unit: its file, whether it is enabled and running, and that the \
-          running unit matches the file and program on disk. systemd is reloaded if the file \
-          changes. A running unit is restarted if its file, its program or a watched path has \
-          changed since it started, even if an earlier apply was interrupted.\n\n\
+    doc: "Manages a whole systemd unit: its file, that it runs now and after a reboot, and that the running \
+          unit matches its files.\n\n\
+          It is restarted if its unit file, a drop-in, its program, an `EnvironmentFile` or a path in `watch` has \
+          changed since it started, even if an earlier apply was interrupted. So it is if a task changes a file on \
+          its command line; with `ExecReload`, only programs count there. If the task has a secret, `Environment` is \
+          written to a private file beside the unit.\n\n\
           The host's `systemd-analyze verify` checks the file before it is written, also in a plan. \
-          The task fails if systemd would ignore a line or refuse the unit. It also fails, and leaves a \
-          running service alone, if a restart would fail for lack of its program, account or \
-          `EnvironmentFile`. A warning names any drop-in that replaces the declared command or account.\n\n\
+          The task fails, and leaves a running service alone, if systemd would ignore a line or refuse the unit, if a \
+          drop-in replaces the declared command or account, or if a restart would fail for lack of the program, the \
+          account or an `EnvironmentFile`.\n\n\
           A service that the task starts must stay up for three seconds. If it crashes once, it must \
           then stay up for ten. A service that is found crash-looping is restarted and checked in \
-          the same way. Repeated exits that are further apart cause a warning, and so does a service \
-          that ends at once without an error.\n\n\
-          With `ready_port` or `ready_url`, the task waits until the service is ready, even if nothing has \
-          changed. A rolling update therefore stops at a node that does not come back. `drift` reports a \
-          service that is not ready, and an undo waits for it too, unless the check contains a secret.",
+          the same way. Repeated exits that are further apart cause a warning.\n\n\
+          With `ready_port`, `ready_url` or `ready_command`, the task waits until the service is ready, even if nothing \
+          has changed. So does a `service` or `systemd` task that restarts it, and an undo. A service that was ready \
+          and no longer is counts as drift, and an apply restarts it. A check with a secret is not stored, so it \
+          applies only within a run that declares it.",
     examples: [
-        r#"{"name": "shop", "service": {"ExecStart": "/usr/local/bin/shop --port 8080", "DynamicUser": true, "Restart": "on-failure"}, "install": {"WantedBy": "multi-user.target"}, "ready_url": "http://localhost:8080/health"}"#,
+        r#"{"name": "shop", "argv": ["/usr/local/bin/shop", "--port", "8080"], "service": {"DynamicUser": true, "Restart": "on-failure"}, "ready_url": "http://localhost:8080/health"}"#,
         r#"{"name": "engine-example", "service": {"ExecStart": "/bin/sleep infinity"}, "install": {"WantedBy": "multi-user.target"}}"#,
         r#"{"name": "engine-example", "state": "absent"}"#,
     ],
+}
+
+impl Args {
+    /// Returns the state of a unit that is not a job.
+    fn state(&self) -> State {
+        self.state.unwrap_or(State::Started)
+    }
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -137,7 +153,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return report_restart(args, &name, &file, host);
     }
     let readiness = ready::declared_check(args)?;
-    if args.state == State::Absent {
+    if args.state() == State::Absent {
         return remove_unit(&name, scope, file, host);
     }
     if host.files().resolve_symlinks(&file).is_ok_and(|target| target == Path::new("/dev/null")) {
@@ -146,100 +162,180 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("unmask it first, with `masked: false` in a `systemd` task")
             .into());
     }
-    let content = render_unit(args)?;
-    let installed = match host.files().read(&file) {
+    let declared = render_unit(args)?;
+    let written = write_unit(args, &name, &file, &declared, host)?;
+    Readiness::note(readiness.as_ref(), host, scope, &name, &written.content);
+    let unit = host.units(scope).observe(&name)?;
+    let run = if args.state.is_none() && written.is_job {
+        host.units(scope).converge(
+            &name,
+            &DesiredUnit { enabled: Some(args.enabled), ..DesiredUnit::default() },
+        )?;
+        None
+    } else {
+        Some(run_unit(args, &name, &file, &written, unit.clone(), readiness.as_ref(), host)?)
+    };
+    let is_started = run.is_some() && args.state() != State::Stopped;
+    Ok(Outcome::new()
+        .with("name", name)
+        .with("path", file.to_string_lossy().into_owned())
+        .with("state", if is_started { "started" } else { "stopped" })
+        .with("enabled", args.enabled)
+        .with("status", host.unit_status(&run.unwrap_or(unit))))
+}
+
+/// A unit whose files are in place.
+struct WrittenUnit {
+    content: String,
+    /// True if the task has changed what the unit means.
+    is_changed: bool,
+    /// True if a running unit is older than its files. `None` if that has not been checked.
+    is_outdated: Option<bool>,
+    is_job: bool,
+}
+
+/// Checks and writes the unit's files, and has systemd load them.
+fn write_unit(
+    args: &Args,
+    name: &str,
+    file: &Path,
+    declared: &str,
+    host: &mut Host,
+) -> Result<WrittenUnit, ModuleError> {
+    let scope = args.scope.to_scope();
+    let environment = SecretEnvironment::split(declared, file, host)?;
+    let content = environment.unit_text.clone();
+    let installed = match host.files().read(file) {
         // The file is written whatever an earlier task leaves there.
         Err(ModuleError::Unknown(_)) => None,
         installed => installed?,
     };
-    check_file(args, &name, &file, &content, installed.as_deref(), host)?;
-    // A unit file may have been made private because its `Environment` has a secret.
-    let old = if installed.is_some() { host.files().stat_followed(&file)? } else { None };
+    let found = match host.units(scope).observe(name) {
+        // The unit does not exist yet.
+        Err(ModuleError::Unknown(_)) => Unit::default(),
+        unit => unit?,
+    };
+    let is_new = installed.as_deref() != Some(content.as_bytes());
+    check_file(args, name, file, declared, is_new, &found, host)?;
+    // Moving the variables to their private file does not change the service.
+    let is_only_moved = is_new && installed.as_deref() == Some(declared.as_bytes());
+    let is_outdated = is_only_moved
+        .then(|| inputs(args, name, &found, file, host).have_changed(host, &found))
+        .transpose()?;
+
+    let old = if installed.is_some() { host.files().stat_followed(file)? } else { None };
     let default_mode = Mode::Bits(old.map_or(0o644, |old| old.mode & 0o644));
-    let has_stale_links = installed.is_some_and(|installed| {
-        install_section(&String::from_utf8_lossy(&installed)) != install_section(&content)
-    }) && host.units(scope).observe(&name)?.enabled() == Some(true);
+    let has_stale_links = !install_section(&content).is_empty()
+        && found.enabled() == Some(true)
+        && installed.is_some_and(|installed| {
+            install_section(&String::from_utf8_lossy(&installed)) != install_section(&content)
+        });
     let desired = DesiredPath {
         entry: Some(Entry::File(Content::of(content.clone().into_bytes()))),
         mode: Some(args.mode.clone().unwrap_or(default_mode)),
         ..DesiredPath::default()
     };
-    let file_changed = host.files().converge(&file, &desired)?;
-    Readiness::note(readiness.as_ref(), host, scope, &name, &content);
-    let mut units = host.units(scope);
-    let mut unit = units.observe(&name)?;
+    let has_new_variables = environment.converge(file, host)?;
+    let has_new_file = host.files().converge(file, &desired)?;
+    let activation = Activation::of(args, name, &content, file, &found, host);
+    let has_new_links = activation.converge_boot_link(args, name, file, host)?
+        | activation::take_over_service(args, name, &content, file, host)?;
+
     // An interrupted apply may have written the file without reloading systemd.
-    if file_changed || unit.property("NeedDaemonReload") == "yes" {
+    let mut unit = host.units(scope).observe(name)?;
+    if has_new_file || has_new_links || unit.property("NeedDaemonReload") == "yes" {
         let enabled = DesiredUnit { enabled: Some(args.enabled), ..DesiredUnit::default() };
-        units.daemon_reload_for_unit(&name, &enabled)?;
-        unit = units.observe(&name)?;
+        host.units(scope).daemon_reload_for_unit(name, &enabled)?;
+        unit = host.units(scope).observe(name)?;
     }
-    require_loaded_from(&file, &unit, host)?;
-    drop_ins::warn_about_overrides(&content, &file, &unit, host);
-    if args.state == State::Reloaded && file_changed && unit.is_running() {
-        host.warn(format!("a reload does not apply the new file of {name}: restart it"));
-    }
+    require_loaded_from(file, &unit, host)?;
     if has_stale_links && args.enabled {
         let manager = if scope == Scope::User { "--user" } else { "--system" };
-        let reenable = Command::new(["systemctl", manager, "reenable", "--", &name]);
+        let reenable = Command::new(["systemctl", manager, "reenable", "--", name]);
         if let Some(output) = host.run_and_record(&reenable)? {
             output.require_success(&format!("cannot update the links that enable {name}"))?;
         }
     }
-    let mut run = match args.state {
-        State::Started if unit.is_running() && args.restart_on_change => {
-            if file_changed || has_changed_since_start(args, &name, &unit, &file, host)? {
-                RunState::Restarted
-            } else {
-                RunState::Started
-            }
+    let is_changed = (has_new_file || has_new_variables) && !is_only_moved;
+    Ok(WrittenUnit { content, is_changed, is_outdated, is_job: activation.is_job })
+}
+
+/// Starts, restarts or stops the unit as needed, and waits for it. Returns its final state.
+fn run_unit(
+    args: &Args,
+    name: &str,
+    file: &Path,
+    written: &WrittenUnit,
+    found: Unit,
+    readiness: Option<&Readiness>,
+    host: &mut Host,
+) -> Result<Unit, ModuleError> {
+    let scope = args.scope.to_scope();
+    let may_restart = found.is_running() && args.restart_on_change;
+    let is_outdated = |host: &mut Host| match written.is_outdated {
+        Some(is_outdated) => Ok(is_outdated),
+        None => inputs(args, name, &found, file, host).have_changed(host, &found),
+    };
+    let mut run = match args.state() {
+        State::Started if may_restart && (written.is_changed || is_outdated(host)?) => {
+            RunState::Restarted
         }
+        // A reload does not apply a new unit file.
+        State::Reloaded if may_restart && written.is_changed => RunState::Restarted,
         State::Started | State::Absent => RunState::Started,
         State::Stopped => RunState::Stopped,
         State::Restarted => RunState::Restarted,
         State::Reloaded => RunState::Reloaded,
     };
-    if run == RunState::Restarted && !file_changed {
-        let settings = with_drop_ins(&content, &file, &unit, host);
-        require_program(&name, &settings, &unit, host)?;
-        require_accounts(&name, &settings, &unit, scope, host)?;
-        require_environment_files(&name, &settings, &unit, host)?;
-    }
-    let is_current = !unit.is_running() || restarts_if_changed(args);
-    if matches!(run, RunState::Started | RunState::Reloaded)
-        && host.units(scope).report_crash_loop(&name, &unit)?
+    let is_crash_looping = matches!(run, RunState::Started | RunState::Reloaded)
+        && host.units(scope).report_crash_loop(name, &found)?;
+    let mut health = Health::Unchecked;
+    if let Some(readiness) = readiness
+        && run == RunState::Started
+        && found.is_running()
+        && !is_crash_looping
+        && !host.units(scope).is_predicted(name)
     {
+        health = readiness.health(host, scope, name, &found)?;
+        if ready::report(&health, name, host) {
+            run = RunState::Restarted;
+        }
+    }
+    if run == RunState::Restarted && !written.is_changed {
+        let settings = with_drop_ins(&written.content, file, &found, host);
+        require_program(name, &settings, &found, host)?;
+        require_accounts(name, &settings, &found, scope, host)?;
+        require_environment_files(name, &settings, &found, host)?;
+    }
+    if is_crash_looping {
         run = RunState::Restarted;
     }
-    let restarts_afresh = run == RunState::Restarted && unit.is_auto_restarted()
-        || run != RunState::Stopped && unit.has_failed();
+    let restarts_afresh = run == RunState::Restarted && found.is_auto_restarted()
+        || run != RunState::Stopped && found.has_failed();
     let desired = DesiredUnit {
         run: (!restarts_afresh).then_some(run),
         enabled: Some(args.enabled),
-        masked: None,
         ..DesiredUnit::default()
     };
-    let found = unit;
-    let mut unit = host.units(scope).converge(&name, &desired)?.unit;
+    let mut unit = host.units(scope).converge(name, &desired)?.unit;
     if restarts_afresh {
-        host.units(scope).restart_afresh(&name, &mut unit)?;
+        host.units(scope).restart_afresh(name, &mut unit)?;
     }
-    if run != RunState::Stopped && host.has_changes() {
-        host.units(scope).require_stable(&name, &mut unit)?;
+    if run == RunState::Stopped {
+        return Ok(unit);
     }
-    if host.is_live() && run != RunState::Stopped && (is_current || run == RunState::Restarted) {
-        let running = if host.has_changes() { host.units(scope).observe(&name)? } else { found };
-        inputs(args, &name, &running, &file, host).record(host, &running)?;
+    if host.has_changes() {
+        host.units(scope).require_stable(name, &mut unit)?;
     }
-    if let Some(readiness) = readiness.filter(|_| run != RunState::Stopped) {
-        ready::require(&readiness, host, scope, &name)?;
+    let is_current = !found.is_running() || restarts_if_changed(args) || run == RunState::Restarted;
+    if host.is_live() && is_current {
+        let running = if host.has_changes() { host.units(scope).observe(name)? } else { found };
+        inputs(args, name, &running, file, host).record(host, &running)?;
     }
-    Ok(Outcome::new()
-        .with("name", name)
-        .with("path", file.to_string_lossy().into_owned())
-        .with("state", if args.state == State::Stopped { "stopped" } else { "started" })
-        .with("enabled", args.enabled)
-        .with("status", host.unit_status(&unit)))
+    if let Some(readiness) = readiness.filter(|_| health != Health::Ready) {
+        readiness.wait(host, scope, name)?;
+    }
+    Ok(unit)
 }
 
 /// Reports the restart of a running unit whose new file the plan does not know.
@@ -252,8 +348,8 @@ fn report_restart(
     let unit = host.units(args.scope.to_scope()).observe(name)?;
     if unit.is_running()
         && restarts_if_changed(args)
-        && (args.state == State::Restarted
-            || has_changed_since_start(args, name, &unit, file, host)?)
+        && (args.state() == State::Restarted
+            || inputs(args, name, &unit, file, host).have_changed(host, &unit)?)
     {
         let change = Change::new(Action::Update, Kind::Unit, name);
         host.record_change(change.field("state", "active", "restarted"));
@@ -267,35 +363,34 @@ fn check_file(
     name: &str,
     file: &Path,
     content: &str,
-    installed: Option<&[u8]>,
+    is_new: bool,
+    unit: &Unit,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let is_new = installed != Some(content.as_bytes());
     // A faulty unit that is already installed can always be stopped.
-    if !is_new && args.state == State::Stopped {
+    if !is_new && args.state() == State::Stopped {
         return Ok(());
     }
     let scope = args.scope.to_scope();
     host.units(scope).verify_file(name, file, content, is_new)?;
-    if !is_new || args.state == State::Stopped {
+    if args.state() == State::Stopped {
         return Ok(());
     }
-    let unit = match host.units(scope).observe(name) {
-        // The unit does not exist yet.
-        Err(ModuleError::Unknown(_)) => return Ok(()),
-        unit => unit?,
-    };
-    let settings = with_drop_ins(content, file, &unit, host);
-    require_program(name, &settings, &unit, host)?;
-    if restarts_if_changed(args) {
-        require_accounts(name, &settings, &unit, scope, host)?;
-        require_environment_files(name, &settings, &unit, host)?;
+    drop_ins::check_overrides(name, content, file, unit, host)?;
+    if !is_new {
+        return Ok(());
+    }
+    let settings = with_drop_ins(content, file, unit, host);
+    require_program(name, &settings, unit, host)?;
+    if restarts_if_changed(args) || args.state() == State::Reloaded && args.restart_on_change {
+        require_accounts(name, &settings, unit, scope, host)?;
+        require_environment_files(name, &settings, unit, host)?;
     }
     Ok(())
 }
 
 fn restarts_if_changed(args: &Args) -> bool {
-    args.state == State::Restarted || args.state == State::Started && args.restart_on_change
+    args.state() == State::Restarted || args.state() == State::Started && args.restart_on_change
 }
 
 /// In an apply, fails if systemd has loaded the unit from another file, which takes precedence.
@@ -320,58 +415,14 @@ fn install_section(content: &str) -> Vec<&str> {
 
 /// Returns the directory for the unit file: `path`, or the default of the scope.
 fn unit_directory(args: &Args, host: &Host) -> PathBuf {
-    let default = match args.scope {
-        ManagerScope::System => "/etc/systemd/system",
-        ManagerScope::User => "~/.config/systemd/user",
-        ManagerScope::Global => "/etc/systemd/user",
-    };
-    host.expand_home(args.path.as_deref().unwrap_or(default))
+    host.expand_home(args.path.as_deref().unwrap_or(default_directory(args.scope.to_scope())))
 }
 
-/// Returns true if the unit's file, a drop-in, its program or a watched path has changed since the
-/// unit started.
-fn has_changed_since_start(
-    args: &Args,
-    name: &str,
-    unit: &Unit,
-    file: &Path,
-    host: &mut Host,
-) -> Result<bool, ModuleError> {
-    let inputs = inputs(args, name, unit, file, host);
-    let paths = [inputs.paths.as_slice(), &inputs.drop_ins].concat();
-    Ok(host.units(inputs.scope).file_changed_since_start(unit, &paths)?.is_some()
-        || inputs.find_replaced(host, unit)?.is_some())
-}
-
-/// Returns the paths whose changes restart the unit.
-fn inputs<'a>(
-    args: &Args,
-    name: &'a str,
-    unit: &Unit,
-    file: &Path,
-    host: &mut Host,
-) -> UnitInputs<'a> {
-    let mut paths = vec![file.to_owned()];
-    for program in unit.exec_paths() {
-        if program.starts_with('/') {
-            // A service whose program was deleted would not start again.
-            let is_missing = matches!(host.files().stat_followed(Path::new(program)), Ok(None));
-            paths.extend((!is_missing).then(|| PathBuf::from(program)));
-            continue;
-        }
-        for candidate in PROGRAM_DIRECTORIES.map(|directory| Path::new(directory).join(program)) {
-            if matches!(host.files().stat_followed(&candidate), Ok(Some(_))) {
-                paths.push(candidate);
-                break;
-            }
-        }
-    }
-    paths.extend(args.watch.iter().flatten().map(|p| host.expand_home(p)));
-    UnitInputs {
-        scope: args.scope.to_scope(),
-        name,
-        drop_ins: drop_ins::paths(file, unit, host),
-        paths,
+fn default_directory(scope: Scope) -> &'static str {
+    match scope {
+        Scope::System => "/etc/systemd/system",
+        Scope::User => "~/.config/systemd/user",
+        Scope::Global => "/etc/systemd/user",
     }
 }
 
@@ -388,6 +439,7 @@ fn remove_unit(
         let path = file.to_string_lossy();
         host.require_unprotected(&Change::new(Action::Delete, Kind::File, path))?;
     }
+    activation::remove_boot_link(scope, name, &file, host)?;
     let unit_exists = host.units(scope).observe(name)?.exists();
     if unit_exists {
         let desired = DesiredUnit {
@@ -403,7 +455,9 @@ fn remove_unit(
     {
         host.units(scope).unload_removed_unit(name)?;
     }
+    secret_environment::remove(&file, host)?;
     UnitInputs::forget(host, scope, name);
+    Readiness::note(None, host, scope, name, "");
     Ok(Outcome::new()
         .with("name", name)
         .with("path", file.to_string_lossy().into_owned())

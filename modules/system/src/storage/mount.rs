@@ -45,6 +45,8 @@ arguments! {
         fstab: Option<String>,
         /// Mount the file system at boot. If false, `noauto` is added to the options.
         boot: bool = true,
+        /// If true, an empty disk may hide the files that are in the mount point. Ansible lacks this.
+        hide_files: bool = false,
         /// Back up fstab before changing it.
         backup: bool = false,
 
@@ -57,6 +59,7 @@ module! {
     name: "mount", collection: "ansible.posix", aliases: [], effects: World,
     foresight: Declares,
     values: Lines,
+    traits: [consults_earlier_tasks],
     resources: |task| {
         let mount = task.resources(Kind::Mount, "{path}");
         match task.text("state") {
@@ -68,7 +71,10 @@ module! {
         }
     },
     doc: "Mounts file systems and manages their fstab entries. Other lines in fstab are left \
-          unchanged. Warns if a new mount hides files that are in its mount point.",
+          unchanged.\n\n\
+          The task fails if an empty disk would hide files that were there before this apply, and prints the \
+          commands that move them. No mount hides a genesis, or the working or data directory of a running unit \
+          that a task manages.",
     examples: [
         r#"{"path": "/mnt/data", "src": "/dev/sdb1", "fstype": "ext4", "opts": "noatime", "state": "mounted"}"#,
         r#"{"path": "/mnt/data", "state": "absent"}"#,
@@ -98,8 +104,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome(args, &entry, backup, host));
     }
     let existed = host.mounts().exists(&entry, &fstab)?;
-    if needs_source && (args.state != State::Present || !existed) {
-        host.mounts().warn_about_hidden_files(&entry)?;
+    // An entry that is only listed is mounted at the next boot.
+    let is_for_boot = !existed && entry.options.split(',').all(|option| option != "noauto");
+    if needs_source && (args.state != State::Present || is_for_boot) {
+        host.mounts().require_nothing_hidden(&entry, args.hide_files)?;
     }
     let result = converge_state(args, &entry, &fstab, host);
     // Even a task that fails may have created or removed the mount.

@@ -16,7 +16,11 @@ use protocol::wire::Status;
 
 /// What a node has said about one of its files.
 enum Answer {
-    Text(String),
+    /// The file, and the digest of its values if it is JSON.
+    Text {
+        text: String,
+        digest: Option<String>,
+    },
     Nothing,
     /// Known only after apply, for this reason.
     Unknown(String),
@@ -35,10 +39,12 @@ pub(crate) async fn genesis(
         let args = with_own_part_if_started(ctx, scope, args).await?;
         return run_module(ctx, scope, "genesis", args).await;
     };
-    if ["parts", "part"].iter().any(|name| args.contains_key(*name))
+    if ["parts", "part", "url"].iter().any(|name| args.contains_key(*name))
         || args.get("state").and_then(Value::as_str) == Some("own")
     {
-        return Ok(ActionResult::failed("`founders` excludes `parts`, `part` and `state: own`"));
+        return Ok(ActionResult::failed(
+            "`founders` excludes `parts`, `part`, `url` and `state: own`",
+        ));
     }
     let founders = language::locks::read(&ctx.run.fleet.inventory).hosts_of(&group);
     if founders.is_empty() {
@@ -48,25 +54,37 @@ pub(crate) async fn genesis(
         return Err(too_early_error());
     }
     let mut unknown = None;
-    if !replaces(&args) {
-        // Every host of a wave asks in the same order, so each compares its genesis with the same one.
-        let wave = ctx.batch.instance.batch.iter().map(String::as_str).chain([ctx.host]);
-        for host in IndexSet::<&str>::from_iter(wave.chain(founders.iter().map(String::as_str))) {
-            match ask(ctx, scope, host, "agreed").await? {
-                Answer::Text(text) => {
-                    args.insert("_agreed".into(), text.into());
-                    return run_module(ctx, scope, "genesis", args).await;
+    let wave = &ctx.batch.instance.batch;
+    let others = founders.iter().chain(wave.iter()).map(String::as_str);
+    let mut holder: Option<(&str, Option<String>)> = None;
+    // One host of each wave compares all founders. For the other holders, one founder is then enough.
+    let mut compares_all = wave.first().is_none_or(|first| first == ctx.host);
+    for host in IndexSet::<&str>::from_iter([ctx.host].into_iter().chain(others)) {
+        match ask(ctx, scope, host, "agreed").await? {
+            Answer::Text { text, digest } => match &holder {
+                Some((first, expected)) if *expected != digest => {
+                    return Ok(different_chains(first, host));
                 }
-                Answer::Unknown(cause) => unknown = Some(cause),
-                // A founder that cannot answer fails below.
-                Answer::Nothing | Answer::Failed(_) => {}
-            }
+                Some(_) if !compares_all => break,
+                Some(_) => {}
+                None => {
+                    compares_all |= host != ctx.host;
+                    args.insert("_agreed".into(), text.into());
+                    holder = Some((host, digest));
+                }
+            },
+            Answer::Unknown(cause) => unknown = Some(cause),
+            // A founder that cannot answer fails below, unless another has the genesis.
+            Answer::Nothing | Answer::Failed(_) => {}
         }
+    }
+    if holder.is_some() && !replaces(&args) {
+        return run_module(ctx, scope, "genesis", args).await;
     }
     let mut parts = Vec::new();
     for host in &founders {
         match ask(ctx, scope, host, "own").await? {
-            Answer::Text(text) => parts.push(Value::from(text)),
+            Answer::Text { text, .. } => parts.push(Value::from(text)),
             Answer::Unknown(cause) => unknown = Some(cause),
             Answer::Nothing => return Ok(missing_founder(host, "it has no genesis")),
             Answer::Failed(reason) => return Ok(missing_founder(host, &reason)),
@@ -116,6 +134,12 @@ fn target_of(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
     Ok(Target { connection: options.connection()?, user: options.become_user()?, delegate: None })
 }
 
+fn different_chains(first: &str, second: &str) -> ActionResult {
+    let error =
+        Diagnostic::input(format!("{first} and {second} have agreed on different genesis files"));
+    ActionResult::task_error(&error.hint("remove the host of the other chain from the group, or delete its node's directory with `file`"))
+}
+
 fn missing_founder(host: &str, reason: &str) -> ActionResult {
     let error =
         Diagnostic::input(format!("a new genesis needs every founder, and {host} gives no part"));
@@ -148,10 +172,23 @@ async fn ask(ctx: &TaskContext<'_>, scope: &HostScope, host: &str, which: &str) 
         Err(error) if error.kind == Kind::NoUser && !ctx.run.mode.is_apply() => unknown(),
         Err(error) => Answer::Failed(error.summary),
         Ok(response) => match response.status {
-            Status::Failed(failure) => Answer::Failed(failure.message),
+            Status::Failed(failure) => Answer::Failed(
+                [failure.message]
+                    .into_iter()
+                    .chain(failure.hint.map(String::from))
+                    .collect::<Vec<_>>()
+                    .join("; "),
+            ),
             Status::Unknown(_) => unknown(),
             _ => match response.returns.get("text").and_then(Value::as_str) {
-                Some(text) => Answer::Text(text.to_owned()),
+                Some(text) => Answer::Text {
+                    text: text.to_owned(),
+                    digest: response
+                        .returns
+                        .get("digest")
+                        .and_then(Value::as_str)
+                        .map(str::to_owned),
+                },
                 None => Answer::Nothing,
             },
         },

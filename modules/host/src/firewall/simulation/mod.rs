@@ -55,6 +55,21 @@ impl Firewall<'_> {
         }
         Ok(())
     }
+
+    /// Like `require_no_stopped_service`, for a service that the plan starts.
+    pub(super) fn require_no_started_service(&mut self) -> Result<(), ModuleError> {
+        for (name, _) in RULE_LOADING_UNITS {
+            let unit = format!("{name}.service");
+            if self.host.planned_state(Kind::Unit.name(), &unit).is_some()
+                && self.host.units(Scope::System).observe(&unit)?.is_running()
+                && !self.host.query(&Command::new(["systemctl", "is-active", &unit]))?.success()
+            {
+                let reason = format!("the firewall's rules (an earlier task starts {unit})");
+                return Err(ModuleError::Unknown(reason));
+            }
+        }
+        Ok(())
+    }
 }
 
 fn storage_error(error: serde_json::Error) -> ModuleError {

@@ -8,7 +8,7 @@ use super::model::{
     Deployment, MEMBERSHIP_KIND, ManagedProperties, RecordedContent, ResourceRecord, TaskRecord,
     UserProfile,
 };
-use super::parts::PartIndex;
+use super::parts::{Location, PartIndex};
 use crate::Host;
 use crate::accounts::{GroupEntry, PasswdEntry};
 use crate::files::attributes::path_info::format_mode;
@@ -25,7 +25,6 @@ use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::collections::HashMap;
-use std::ops::Range;
 use std::path::Path;
 
 /// Returns the metadata of a path. `None` if it is missing, which includes the case that a parent
@@ -150,15 +149,15 @@ pub(super) fn read_container(
 #[derive(Default)]
 pub(super) struct PartIndexCache(HashMap<ResourceId, Option<PartIndex>>);
 
-/// The current state of a part. `ranges` is empty if the part is missing.
+/// The current state of a part.
 pub(super) struct FoundPart<'c> {
     pub(super) container: &'c PartIndex,
-    pub(super) ranges: Vec<Range<usize>>,
+    pub(super) location: Location,
 }
 
 impl FoundPart<'_> {
     pub(super) fn text(&self) -> Option<String> {
-        (!self.ranges.is_empty()).then(|| self.container.text_of(&self.ranges))
+        (!self.location.is_empty()).then(|| self.container.text_of(&self.location))
     }
 }
 
@@ -180,7 +179,7 @@ impl PartIndexCache {
             .0
             .get_mut(&container)
             .and_then(Option::as_mut)
-            .map(|index| FoundPart { ranges: index.find(kind, key), container: index }))
+            .map(|index| FoundPart { location: index.find(kind, key), container: index }))
     }
 
     /// Returns false if a resource is certainly gone.
@@ -195,7 +194,7 @@ impl PartIndexCache {
             (Some(path), _) => stat(host, &path).map(|stat| stat.is_some()),
             (None, None) => self
                 .find(host, deployment, id)
-                .map(|found| found.is_some_and(|found| !found.ranges.is_empty())),
+                .map(|found| found.is_some_and(|found| !found.location.is_empty())),
             (None, Some(Kind::User | Kind::Group)) => {
                 account_name(host, id, &entry.name).map(|name| name.is_some())
             }
@@ -249,7 +248,7 @@ impl PartIndexCache {
                 let mut change = change.field(
                     "content",
                     display(found.container.to_text()),
-                    display(found.container.with_part(&found.ranges, Some(text))),
+                    display(found.container.with_part(&found.location, Some(text))),
                 );
                 let is_private = container_id.path().is_none_or(|path| host.is_private_file(&path));
                 host.set_text_source(entry.text_source(), entry.hides_diff);

@@ -74,12 +74,14 @@ pub fn interrupted_runs(project: &str) -> Vec<String> {
 
 /// Returns the IDs of the runs for which this user has an unfinished journal.
 pub(super) fn open_runs(owner: &protocol::ledger::TaskOwner) -> Vec<String> {
-    let prefix = format!("{}.{}.", short_hash(&owner.project), short_hash(&owner.host));
-    let has_journal = |run: &String| {
-        store::state_file_path("runs")
-            .is_some_and(|runs| runs.join(format!("{prefix}{run}")).exists())
-    };
+    let has_journal = |run: &String| path_of(owner, run).is_some_and(|file| file.exists());
     interrupted_runs(&owner.project).into_iter().filter(has_journal).collect()
+}
+
+/// Returns the path of this user's journal of a run; `None` without a home directory.
+pub(super) fn path_of(owner: &protocol::ledger::TaskOwner, run: &str) -> Option<PathBuf> {
+    let name = format!("{}.{}.{run}", short_hash(&owner.project), short_hash(&owner.host));
+    Some(store::state_file_path("runs")?.join(name))
 }
 
 fn write_error(file: &Path, error: &io::Error) -> String {

@@ -4,7 +4,7 @@
 //! therefore reused for as long as loading the file again would give the same one.
 
 use super::encoding::{size_and_mtime, to_path};
-use super::model::{Deployment, Ledger, Origin, VERSION, VERSION_WITH_GROUPS};
+use super::model::{Deployment, Ledger, Origin, VERSION, VERSION_WITH_KEYS};
 use crate::state_files::store;
 use serde::Deserialize;
 use std::collections::{HashMap, HashSet};
@@ -72,7 +72,7 @@ pub(super) fn load(file: &Path) -> Result<LoadedLedger, LoadError> {
             store::parse(file, &bytes).map_or(VERSION, |header: VersionHeader| header.version)
         }
     };
-    if version > VERSION_WITH_GROUPS {
+    if version > VERSION_WITH_KEYS {
         return Err(LoadError::Newer { file: file.to_owned(), version });
     }
     let mut ledger = parsed.map_err(LoadError::Unreadable)?;

@@ -1,4 +1,4 @@
-//! The data in `ledger.json`, formats 2 and 3.
+//! The data in `ledger.json`, formats 2 to 4.
 
 use super::encoding::{digest, is_default};
 use super::skipped::SkipCounts;
@@ -19,6 +19,9 @@ use std::sync::Arc;
 pub(super) const VERSION: u32 = 2;
 /// The version of a ledger with file groups. Any other keeps `VERSION`, which earlier releases read.
 pub(super) const VERSION_WITH_GROUPS: u32 = 3;
+
+/// The version of a ledger with keys of TOML or JSON files, which an earlier release would take for damage.
+pub(super) const VERSION_WITH_KEYS: u32 = 4;
 /// A task with fewer files has no file groups. A record for each file then takes only milliseconds,
 /// and earlier releases can read it.
 pub const MIN_TREE_FILES: usize = 500;

@@ -3,6 +3,7 @@
 use super::encoding::digest;
 use crate::files::edit::lines::strip_line_ending;
 use formats::authorized_keys::Key;
+use formats::key_document::{Document, Format, KeyPath};
 use protocol::model::resource::FilePartKind;
 use std::collections::HashMap;
 use std::ops::Range;
@@ -53,6 +54,13 @@ impl FilePart {
         FilePart::new(FilePartKind::Setting, &key, "setting", &key)
     }
 
+    /// Describes a key of a TOML or JSON file.
+    pub fn key(format: Format, path: &KeyPath) -> FilePart {
+        let kind =
+            if format == Format::Toml { FilePartKind::TomlKey } else { FilePartKind::JsonKey };
+        FilePart::new(kind, &path.to_string(), "key", &path.to_string())
+    }
+
     /// Sets the line that this part overwrites, if any.
     #[must_use]
     pub fn replacing(self, line: Option<&str>) -> FilePart {
@@ -61,6 +69,9 @@ impl FilePart {
 
     /// Returns true if `text` contains this part.
     pub(super) fn is_in(&self, text: &str) -> bool {
+        if key_format(&self.kind).is_some() {
+            return !PartIndex::new(text).find(&self.kind, &digest(&self.key)).is_empty();
+        }
         let lines: Vec<&str> = text.split_inclusive('\n').collect();
         part_keys(&self.kind, &lines).any(|key| key.is_some_and(|key| key == self.key))
     }
@@ -108,6 +119,7 @@ fn part_keys<'t>(
             }
             FilePartKind::Password => line.split_once(':').map(|(user, _)| user.to_owned()),
             FilePartKind::Section => section_name(line).map(str::to_owned),
+            FilePartKind::TomlKey | FilePartKind::JsonKey => None,
         }
     })
 }
@@ -116,11 +128,48 @@ fn section_name(line: &str) -> Option<&str> {
     Some(line.trim_start_matches('\u{feff}').trim().strip_prefix('[')?.split_once(']')?.0.trim())
 }
 
+/// Returns the format of the file if the part is a key, which need not have lines of its own.
+pub(super) fn key_format(kind: &FilePartKind) -> Option<Format> {
+    match kind {
+        FilePartKind::TomlKey => Some(Format::Toml),
+        FilePartKind::JsonKey => Some(Format::Json),
+        _ => None,
+    }
+}
+
+/// Where a part is in its file.
+#[derive(Debug, PartialEq)]
+pub(super) enum Location {
+    /// The ranges of its lines, in order.
+    Lines(Vec<Range<usize>>),
+    /// The path of its key.
+    Key(Option<KeyPath>),
+}
+
+impl Location {
+    /// Returns true if the part is missing.
+    pub(super) fn is_empty(&self) -> bool {
+        match self {
+            Location::Lines(ranges) => ranges.is_empty(),
+            Location::Key(path) => path.is_none(),
+        }
+    }
+
+    pub(super) fn into_lines(self) -> Vec<Range<usize>> {
+        match self {
+            Location::Lines(ranges) => ranges,
+            Location::Key(_) => Vec::new(),
+        }
+    }
+}
+
 /// The text of a file, indexed so that many parts can be found in it.
 pub(super) struct PartIndex {
     lines: Vec<String>,
     /// For each kind, the lines at which parts start, by the digest of their key.
     starts: HashMap<FilePartKind, HashMap<String, Vec<usize>>>,
+    /// The parsed file with its paths by their digests, once a key has been looked for.
+    document: Option<(Document, HashMap<String, KeyPath>)>,
 }
 
 impl PartIndex {
@@ -128,6 +177,7 @@ impl PartIndex {
         PartIndex {
             lines: text.split_inclusive('\n').map(str::to_owned).collect(),
             starts: HashMap::new(),
+            document: None,
         }
     }
 
@@ -149,9 +199,24 @@ impl PartIndex {
         index.get(key).cloned().unwrap_or_default()
     }
 
+    /// Locates a part by the digest of its key. A file that cannot be parsed has no keys.
+    pub(super) fn find(&mut self, kind: &FilePartKind, key: &str) -> Location {
+        let Some(format) = key_format(kind) else {
+            return Location::Lines(self.find_lines(kind, key));
+        };
+        if self.document.is_none()
+            && let Ok(document) = Document::parse(format, &self.to_text())
+        {
+            let paths =
+                document.paths().into_iter().map(|path| (digest(path.to_string()), path)).collect();
+            self.document = Some((document, paths));
+        }
+        Location::Key(self.document.as_ref().and_then(|(_, paths)| paths.get(key).cloned()))
+    }
+
     /// Returns the line ranges of a part, in order. Among identical lines or blocks, only the last
     /// is returned, as in the modules that manage them.
-    pub(super) fn find(&mut self, kind: &FilePartKind, key: &str) -> Vec<Range<usize>> {
+    fn find_lines(&mut self, kind: &FilePartKind, key: &str) -> Vec<Range<usize>> {
         let starts = self.start_lines(kind, key);
         match kind {
             FilePartKind::Lines(count) => {
@@ -183,8 +248,19 @@ impl PartIndex {
     }
 
     /// Returns the text of a part, without line endings and trailing blank lines. Both change when
-    /// another part is added after it.
-    pub(super) fn text_of(&self, ranges: &[Range<usize>]) -> String {
+    /// another part is added after it. The text of a key is its path and its value, as a JSON array.
+    pub(super) fn text_of(&self, location: &Location) -> String {
+        let ranges = match location {
+            Location::Lines(ranges) => ranges,
+            Location::Key(path) => {
+                let value = self
+                    .document
+                    .as_ref()
+                    .zip(path.as_ref())
+                    .and_then(|((it, _), path)| it.get(path));
+                return serde_json::json!([path, value]).to_string();
+            }
+        };
         let lines: Vec<&str> = ranges
             .iter()
             .flat_map(|range| &self.lines[range.clone()])
@@ -195,7 +271,13 @@ impl PartIndex {
 
     /// Returns the whole text with a managed line, block or setting removed, or replaced by `text`.
     /// If it is missing, the replacement is appended.
-    pub(super) fn with_part(&self, ranges: &[Range<usize>], text: Option<&str>) -> String {
+    pub(super) fn with_part(&self, location: &Location, text: Option<&str>) -> String {
+        let ranges = match location {
+            Location::Lines(ranges) => ranges,
+            Location::Key(path) => {
+                return self.with_key(path.as_ref(), text).unwrap_or_else(|| self.to_text());
+            }
+        };
         let mut lines = self.lines.clone();
         for range in ranges.iter().rev() {
             lines.drain(range.clone());
@@ -206,6 +288,20 @@ impl PartIndex {
             lines.insert(at, format!("{separator}{text}\n"));
         }
         lines.concat()
+    }
+
+    /// Like `with_part`, for a key. Returns `None` if the file's structure does not allow the edit.
+    fn with_key(&self, path: Option<&KeyPath>, text: Option<&str>) -> Option<String> {
+        let mut document = self.document.as_ref()?.0.clone();
+        match text {
+            Some(text) => {
+                let (path, value): (KeyPath, serde_json::Value) =
+                    serde_json::from_str(text).ok()?;
+                document.put(&path, Some(&value)).ok()?;
+            }
+            None => document.put(path?, None).ok()?,
+        }
+        Some(document.to_text())
     }
 
     pub(super) fn to_text(&self) -> String {

@@ -30,26 +30,29 @@ struct ClaimSearch<'a> {
 }
 
 impl Host {
-    /// Returns the rules that tasks have for any of these ports. Empty if the ledger does not record
+    /// Returns the rules that tasks have for any of these ports. `None` if the ledger does not record
     /// the current task.
     pub(crate) fn port_claims(
         &mut self,
         ports: &[OpenPorts],
         zone: Option<&str>,
-    ) -> Vec<PortClaim> {
+    ) -> Option<Vec<PortClaim>> {
         // The dry run of a reviewed task needs the same answer as the real run.
         let tracked = self.memory.module_run.get::<TrackedTask>();
-        let Some(tracked) = tracked.filter(|task| task.declaration.owner.is_some()) else {
-            return Vec::new();
+        let no_task = Declaration::default();
+        let (current, earlier) = match tracked.filter(|task| task.declaration.owner.is_some()) {
+            Some(tracked) => (&tracked.declaration, tracked.earlier_ports.as_slice()),
+            // A drift check changes no task, so each recorded rule is still needed.
+            None if self.is_drift_check() => (&no_task, [].as_slice()),
+            None => return None,
         };
         match storage::read_folded() {
             Ok(ledger) => {
-                let (current, earlier) = (&tracked.declaration, tracked.earlier_ports.as_slice());
-                ClaimSearch { ledger: &ledger, current, earlier, ports, zone }.claims()
+                Some(ClaimSearch { ledger: &ledger, current, earlier, ports, zone }.claims())
             }
             Err(reason) => {
                 self.warn(format!("cannot check for this task's former firewall rules: {reason}"));
-                Vec::new()
+                None
             }
         }
     }
@@ -81,7 +84,7 @@ impl<'a> ClaimSearch<'a> {
                 let claimant = if is_own_task(task) {
                     self.classify(deployment, task, &versions)
                 } else {
-                    (!is_dropped(task)).then_some(Claimant::OtherTask)
+                    Some(if is_dropped(task) { Claimant::DroppedTask } else { Claimant::OtherTask })
                 };
                 let Some(claimant) = claimant else { continue };
                 let project = (!is_ours).then_some(deployment.project.as_str());
@@ -94,7 +97,13 @@ impl<'a> ClaimSearch<'a> {
                     };
                     let is_created = self.is_created(deployment, &rule);
                     let task = describe(task, project);
-                    claims.push(PortClaim { ports: rule.ports, claimant, task, is_created });
+                    claims.push(PortClaim {
+                        ports: rule.ports,
+                        claimant,
+                        task,
+                        is_created,
+                        is_in_this_run: false,
+                    });
                 }
             }
         }
@@ -112,7 +121,13 @@ impl<'a> ClaimSearch<'a> {
                 .iter()
                 .filter(|f| Kind::of(&f.kind) == Kind::Port && !f.absent);
             claims.extend(declared.filter_map(|finding| self.parse(&finding.name)).map(|ports| {
-                PortClaim { ports, claimant, task: describe(task, None), is_created: false }
+                PortClaim {
+                    ports,
+                    claimant,
+                    task: describe(task, None),
+                    is_created: false,
+                    is_in_this_run: true,
+                }
             }));
         }
         claims
@@ -156,8 +171,8 @@ impl<'a> ClaimSearch<'a> {
         candidates.into_iter().find(|records| !records.is_empty()).unwrap_or_default()
     }
 
-    /// Relates a record of the same project and host to the current task. Returns `None` if it
-    /// neither needs its rules nor resembles the current task.
+    /// Relates a record of the same project and host to the current task. Returns `None` if its
+    /// rules are not needed, and are in another zone.
     fn classify(
         &self,
         deployment: &Deployment,
@@ -176,7 +191,7 @@ impl<'a> ClaimSearch<'a> {
         let claimant = if is_version && versions.len() == 1 || is_failed_attempt {
             Claimant::Predecessor
         } else if is_dropped(task) || is_outdated {
-            is_similar.then_some(Claimant::PossiblePredecessor)?
+            if is_similar { Claimant::PossiblePredecessor } else { Claimant::DroppedTask }
         } else if is_version || versions.is_empty() && is_similar && !is_unchanged {
             Claimant::PossiblePredecessor
         } else if task.task_id == current.task_id {

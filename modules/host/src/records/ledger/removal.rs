@@ -9,7 +9,7 @@ use crate::Host;
 use crate::accounts::{GroupEntry, PasswdEntry};
 use crate::files::edit::crontabs::Crontab;
 use crate::files::{Content, DesiredPath, Entry, FileKind, encoding};
-use crate::firewall::{Backend, Edit, OpenPorts};
+use crate::firewall::{Backend, OpenPorts};
 use crate::services::systemd::Scope;
 use protocol::change::{Action, Change};
 use protocol::kind::{Kind, Mechanism};
@@ -63,7 +63,9 @@ pub(super) fn prepare(
             )),
             (None, Mechanism::User) => prepare_user(host, orphan)?,
             (None, Mechanism::Group) => prepare_group(host, orphan)?,
-            (None, Mechanism::AnyFirewall) => RemovalStep::RemovePort,
+            (None, _) if matches!(orphan.entry.kind(), Kind::Port | Kind::PortFilter) => {
+                RemovalStep::RemovePort
+            }
             (None, _) if orphan.entry.kind() == Kind::Unit => RemovalStep::Run(
                 "systemd".into(),
                 Map::from_iter([
@@ -256,18 +258,16 @@ pub(super) fn perform(
     }
 }
 
-/// Removes one firewall rule. Unlike `state: absent`, this succeeds if other rules keep the port open.
+/// Removes one firewall rule, or one entry of the port filter.
 fn remove_port(host: &mut Host, orphan: &Orphan) -> Result<(), ModuleError> {
     let task = &orphan.record;
     let ports = OpenPorts::from_name(&orphan.change_name).map_err(ModuleError::failed)?;
-    let backend = match task.argument("backend").and_then(Backend::from_name) {
-        Some(backend) => Some(backend),
-        None => host.firewall().detect()?,
-    };
-    let Some(backend) = backend else { return Ok(()) };
+    if orphan.entry.kind() == Kind::PortFilter {
+        return host.firewall().prune_filter_entry(&ports);
+    }
+    let backend = task.argument("backend").and_then(Backend::from_name);
     let permanent = task.arguments().and_then(|args| policy::bool_argument(&args, "permanent"));
-    let edit = Edit::new(ports, false, permanent.unwrap_or(true));
-    host.firewall().edit_rule(backend, task.argument("zone"), &edit)
+    host.firewall().prune_rule(backend, task.argument("zone"), &ports, permanent.unwrap_or(true))
 }
 
 /// Returns the path to pass to `Files::converge`, which names its change after it.
@@ -281,11 +281,11 @@ fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, Mo
     let Some(mut index) = compare::read_container(host, &container, &orphan.container_name)? else {
         return Ok(None);
     };
-    let ranges = index.find(kind, key);
-    if ranges.is_empty() {
+    let location = index.find(kind, key);
+    if location.is_empty() {
         return Ok(None);
     }
-    let current = index.text_of(&ranges);
+    let current = index.text_of(&location);
     let is_unchanged = |content: &RecordedContent| {
         content.matches_text(&current)
             || *kind == FilePartKind::SshKey
@@ -323,8 +323,8 @@ pub(super) fn delete(
     let Some(mut index) = compare::read_container(host, &container, container_name)? else {
         return Ok(());
     };
-    let ranges = index.find(kind, key);
-    let text = index.with_part(&ranges, None);
+    let location = index.find(kind, key);
+    let text = index.with_part(&location, None);
     if container.is_path() {
         let entry = Some(Entry::File(Content::of(encoding::to_raw_bytes(&text))));
         return host

@@ -2,6 +2,7 @@
 
 use super::encoding::digest;
 use super::model::TaskRecord;
+use crate::services::systemd::readiness::reports_unready_service;
 use crate::traits::ModuleTraits;
 use crate::{Host, ModuleRun};
 use protocol::change::{Change, Field};
@@ -96,8 +97,8 @@ pub(super) fn baseline(
             .map(|field| difference_digest(change, field))
             .collect::<Vec<_>>()
     };
-    // A port that is open to everyone is drift even if the run could not restrict it.
-    let is_acceptable = |change: &&Change| !crate::firewall::unfiltered::is_unfiltered_port(change);
+    // A service that does not answer is drift, even if the run has left it so.
+    let is_acceptable = |change: &&Change| !reports_unready_service(change);
     pending_changes(host, modules, task)
         .map(|changes| Ok(changes?.iter().filter(is_acceptable).flat_map(digests).collect()))
 }

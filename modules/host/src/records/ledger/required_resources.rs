@@ -119,7 +119,7 @@ impl<'a> RequiredResources<'a> {
                 .find(host, deployment, id)
                 .ok()
                 .flatten()
-                .map(|found| found.ranges)
+                .map(|found| found.location.into_lines())
                 .unwrap_or_default()
         };
         let occupied = self.occupied_lines.entry(container).or_insert_with(|| {

@@ -17,7 +17,7 @@ use super::report::RunReport;
 use super::required_resources::RequiredResources;
 use super::scope::RunScope;
 use super::secret_names::TaskSecrets;
-use super::tracker::{Declaration, TrackedTask, tracked_task};
+use super::tracker::{Declaration, Finding, TrackedTask, tracked_task};
 use super::undo::{LedgerRun, PreparedUndoStep, StepAnswer, StepRequest, UndoHistory};
 use super::{conflicts, gaps, removal, run_numbers, storage, undo};
 use crate::state_files::{pending_handlers, store};
@@ -77,6 +77,14 @@ impl RunLog {
                 earlier.owner.is_some() && earlier.task.module == "firewall"
             };
             task.earlier_ports = self.declarations.iter().filter(is_relevant).cloned().collect();
+        }
+        if task.traits.consults_earlier_tasks {
+            let findings = self.declarations.iter().flat_map(|earlier| &earlier.findings);
+            let is_relevant = |finding: &&Finding| {
+                finding.changed && finding.claim.id.is_path()
+                    || Kind::of(&finding.kind) == Kind::Unit
+            };
+            task.earlier_findings = findings.filter(is_relevant).cloned().collect();
         }
         task
     }

@@ -6,6 +6,7 @@
 
 use super::encoding::{MASK, digest, to_path};
 use super::model::Ledger;
+use crate::Host;
 use protocol::caseless;
 use protocol::value::Value;
 use protocol::wire::Secrets;
@@ -183,6 +184,18 @@ fn names_by_digest(directory: &str) -> HashMap<String, String> {
     let names = entries
         .map(|entry| protocol::byte_text::decode_lossless(entry.file_name().as_encoded_bytes()));
     names.map(|name| (digest(&name), name)).collect()
+}
+
+impl Host {
+    /// Sets the secrets of the current module run. Call it after `begin_module_run`.
+    pub fn set_task_secrets(&mut self, secrets: TaskSecrets) {
+        self.memory.module_run.set(secrets);
+    }
+
+    /// Returns true if a text from the task's arguments must not be stored or shown to other users.
+    pub fn may_be_secret(&self, text: &str) -> bool {
+        self.memory.module_run.get::<TaskSecrets>().is_none_or(|secrets| secrets.may_be_in(text))
+    }
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use super::ids::named_id;
 use super::loading::{self, LoadError, LoadedLedger};
 use super::model::{
     Deployment, FILE_NAME, Ledger, MIN_TREE_FILES, RunOutcome, VERSION, VERSION_WITH_GROUPS,
+    VERSION_WITH_KEYS,
 };
 use super::report::RunReport;
 use super::scope::RunScope;
@@ -71,7 +72,7 @@ pub(super) fn update_folded<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<
         result = Ok(Some(change(&mut ledger)));
         ledger.hide_secret_paths();
         ledger.fold(MIN_TREE_FILES);
-        ledger.version = if ledger.has_groups() { VERSION_WITH_GROUPS } else { VERSION };
+        ledger.version = ledger.lowest_version();
         moved_owners = std::mem::take(&mut ledger.moved_owners);
         for deployment in &mut ledger.deployments {
             deployment.received_tasks =
@@ -201,6 +202,19 @@ pub fn rename_project(project: &str, to: Option<&str>) -> Result<usize, String> 
 }
 
 impl Ledger {
+    /// Returns the oldest format that can hold this ledger.
+    fn lowest_version(&self) -> u32 {
+        let ids = self.deployments.iter().flat_map(|deployment| deployment.resources.keys());
+        let mut kinds = ids.filter_map(|id| id.part.as_ref()?.kind.as_ref());
+        if kinds.any(|kind| super::parts::key_format(kind).is_some()) {
+            VERSION_WITH_KEYS
+        } else if self.has_groups() {
+            VERSION_WITH_GROUPS
+        } else {
+            VERSION
+        }
+    }
+
     /// Returns the paths of the files into which secrets were written.
     pub(crate) fn secret_files(&self) -> HashSet<String> {
         let entries = self.deployments.iter().flat_map(|deployment| &deployment.resources);

@@ -94,10 +94,12 @@ pub struct TrackedTask {
     pub(super) declaration: Declaration,
     /// The declarations of firewall rules that precede this task in the run.
     pub(super) earlier_ports: Vec<Declaration>,
+    /// The paths that earlier tasks of the run have changed, and the units that they declare.
+    pub(super) earlier_findings: Vec<Finding>,
     secrets: TaskSecrets,
     environment_values: EnvironmentValues,
     is_live: bool,
-    traits: &'static ModuleTraits,
+    pub(super) traits: &'static ModuleTraits,
     /// True if the arguments select an operation that only reads.
     is_query: bool,
     /// True if the task uses an external module that a drift check can run again.
@@ -192,6 +194,7 @@ pub fn tracked_task(
         environment_values: std::mem::take(&mut declaration.task.source.environment_values),
         declaration,
         earlier_ports: Vec::new(),
+        earlier_findings: Vec::new(),
         secrets,
         is_live: request.is_live(),
         traits,
@@ -453,10 +456,12 @@ impl Host {
         Ok(())
     }
 
-    /// Returns true if a text from the task's arguments must not be stored.
-    pub(crate) fn may_be_secret(&self, text: &str) -> bool {
-        let tracker = self.memory.module_run.get::<TrackedTask>();
-        tracker.is_none_or(|tracker| tracker.secrets.may_be_in(text))
+    /// Returns true if the ledger records the current task.
+    pub(crate) fn is_task_recorded(&self) -> bool {
+        self.memory
+            .module_run
+            .get::<TrackedTask>()
+            .is_some_and(|task| task.declaration.owner.is_some())
     }
 
     /// Stops collecting resources.
@@ -557,6 +562,9 @@ impl Host {
         path: &Path,
         desired: &DesiredPath,
     ) -> Result<(), ModuleError> {
+        if matches!(desired.entry, Some(Entry::Absent)) {
+            self.forget_chains_at(path)?;
+        }
         if self.tracker().is_none() {
             return Ok(());
         }
@@ -675,6 +683,11 @@ impl Host {
             let finding = tracker.named_finding(kind, name, !absent);
             (finding.claim.incidental, finding.absent) = (false, absent);
         }
+    }
+
+    /// Returns true if the task has declared a resource other than a path, as present or as absent.
+    pub(crate) fn has_declared(&mut self, kind: &str, name: &str) -> bool {
+        self.tracker().is_some_and(|tracker| tracker.findings.contains_key(&named_id(kind, name)))
     }
 
     /// Records whether a resource existed before the task, if its changes do not show that.

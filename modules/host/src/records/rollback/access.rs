@@ -578,7 +578,7 @@ pub fn open_ssh_port(host: &mut Host, id: &str) -> Option<String> {
     let port = controller_login().and_then(|login| login.ssh_port).unwrap_or(22);
     host.begin_module_run(ModuleRun::new(true, Vec::new()));
     let ports = OpenPorts::parse(&port.to_string(), None).ok()?;
-    let opened = host.firewall().converge(backend, &[ports], true, true, None);
+    let opened = host.firewall().open(backend, &[ports]);
     host.finish_module_run();
     opened.ok().map(|()| format!("port {port}/tcp of {}", backend.name()))
 }

@@ -2,7 +2,7 @@
 
 use super::restore_commands::RollbackStep;
 use crate::command::quoted;
-use crate::firewall::{Backend, RULE_LOADING_UNITS};
+use crate::firewall::{Backend, RULE_LOADING_UNITS, port_filter};
 use crate::{Command, Host};
 use protocol::change::Change;
 use protocol::kind::Mechanism;
@@ -26,6 +26,7 @@ impl Host {
     ) -> Result<Option<Backend>, ModuleError> {
         let unit = change.name.strip_suffix(".service").unwrap_or(&change.name);
         match change.kind.get().mechanism() {
+            Mechanism::Systemd if change.name == port_filter::UNIT => Ok(Some(Backend::Nftables)),
             // A unit's files may no longer match the active rules, so those are backed up too.
             Mechanism::Systemd | Mechanism::InitScript => Ok(RULE_LOADING_UNITS
                 .iter()

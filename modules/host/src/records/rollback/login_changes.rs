@@ -24,7 +24,10 @@ const NETWORK_PATHS: &[&str] = &[
     "/etc/sysconfig/network",
     "/etc/sysconfig/nftables",
     "/etc/systemd/network",
+    "/etc/systemd/system/engine-firewall",
+    "/etc/systemd/system/nftables",
     "/etc/ufw",
+    "/run/nftables",
 ];
 
 /// Prefixes of the paths that sshd needs in order to start.
@@ -93,6 +96,7 @@ const LOGIN_PACKAGES: [&str; 7] =
 
 const NETWORK_UNITS: &[&str] = &[
     "NetworkManager",
+    "engine-firewall",
     "firewalld",
     "ip6tables",
     "iptables",

@@ -1,5 +1,5 @@
-//! Notices that a file which a running unit depends on was deleted or mounted over. Neither leaves
-//! a recent time on the file, so each apply notes what it found.
+//! Finds out whether a file that a running unit depends on has changed since it started. A deletion or
+//! a mount leaves no recent time on the file, so each apply also notes what it found.
 
 use super::{MAX_WATCH_DEPTH, Scope, Unit, running_period};
 use crate::Host;
@@ -17,10 +17,16 @@ pub struct UnitInputs<'a> {
     pub scope: Scope,
     /// The unit's full name.
     pub name: &'a str,
+    /// Its unit file.
+    pub file: PathBuf,
     /// Its drop-ins. Those that it had previously count too.
     pub drop_ins: Vec<PathBuf>,
-    /// Its other files and directories.
+    /// Its programs, and the files and directories that the task lists.
     pub paths: Vec<PathBuf>,
+    /// Its environment files. A change counts if it is later than the first apply that noted the file.
+    pub environment_files: Vec<PathBuf>,
+    /// Files that the service may write itself. Only a change by a task counts.
+    pub task_files: Vec<PathBuf>,
 }
 
 /// The inputs of a running unit, as the last apply found them.
@@ -34,32 +40,66 @@ struct Note {
 }
 
 impl UnitInputs<'_> {
-    /// Returns an input that was deleted or replaced while the unit was running.
+    /// Returns true if the running unit is older than one of its inputs.
     ///
     /// # Errors
-    /// A path cannot be inspected.
-    pub fn find_replaced(
+    /// A path cannot be inspected, or its content is not known in this plan.
+    pub fn have_changed(&self, host: &mut Host, unit: &Unit) -> Result<bool, ModuleError> {
+        let Some(period) = running_period(unit) else { return Ok(false) };
+        let note = read_note(host, &subject(self.scope, self.name));
+        let note = note.and_then(|text| serde_json::from_str::<Note>(&text).ok());
+        let noted =
+            |path: &Path| note.as_ref().and_then(|note| note.stamps.get(&key(path)).copied());
+        let mut suspects = [self.paths.as_slice(), &self.drop_ins].concat();
+        // A task may rewrite the unit file without changing its meaning.
+        let is_same_start = note.as_ref().is_some_and(|note| note.invocation == unit.invocation());
+        if !is_same_start || noted(&self.file) != Some(stamp(host, &self.file, 0)?) {
+            suspects.push(self.file.clone());
+        }
+        for path in self.environment_files.iter().chain(&self.task_files) {
+            let mut links = Vec::new();
+            let resolved = host.files().resolve_recording_links(path, true, &mut links)?;
+            let steps: Vec<PathBuf> =
+                links.into_iter().map(|(link, _)| link).chain([resolved]).collect();
+            let mut counts = steps.iter().any(|step| host.is_written_in_this_run(step));
+            if !counts && noted(path).is_some() && noted(path) != Some(stamp(host, path, 0)?) {
+                counts = self.environment_files.contains(path);
+                for step in &steps {
+                    counts = counts || host.has_task_changed_since(step, period.0)?;
+                }
+            }
+            suspects.extend(counts.then(|| path.clone()));
+        }
+        if let Some(path) = host.units(self.scope).file_changed_since_start(unit, &suspects)? {
+            tracing::debug!(unit = self.name, ?path, "an input is newer than the unit");
+            return Ok(true);
+        }
+        note.map_or(Ok(false), |note| self.is_any_replaced(host, unit, &note, period))
+    }
+
+    /// Returns true if an input was deleted or replaced while the unit was running.
+    fn is_any_replaced(
         &self,
         host: &mut Host,
         unit: &Unit,
-    ) -> Result<Option<PathBuf>, ModuleError> {
-        let note = read_note(host, &subject(self.scope, self.name));
-        let note = note.and_then(|text| serde_json::from_str::<Note>(&text).ok());
-        let (Some(note), Some(period)) = (note, running_period(unit)) else { return Ok(None) };
-        for path in self.paths.iter().chain(&note.drop_ins) {
+        note: &Note,
+        period: (f64, f64),
+    ) -> Result<bool, ModuleError> {
+        let paths = [&self.file].into_iter().chain(&self.paths).chain(&self.environment_files);
+        for path in paths.chain(&note.drop_ins) {
             let Some(noted) = note.stamps.get(&key(path)) else { continue };
             let current = stamp(host, path, 0)?;
-            let is_replaced = if note.invocation == invocation(unit) {
+            let is_replaced = if note.invocation == unit.invocation() {
                 current != *noted
             } else {
                 // The unit has been restarted since, possibly after the deletion.
                 noted.is_some() && current.is_none() && may_be_deleted_during(path, period)
             };
             if is_replaced {
-                return Ok(Some(path.clone()));
+                return Ok(true);
             }
         }
-        Ok(None)
+        Ok(false)
     }
 
     /// In an apply, notes the inputs of a unit that is running with their current content.
@@ -71,10 +111,11 @@ impl UnitInputs<'_> {
             return Ok(());
         }
         let mut stamps = BTreeMap::new();
-        for path in self.paths.iter().chain(&self.drop_ins) {
+        let lists = [&self.paths, &self.drop_ins, &self.environment_files, &self.task_files];
+        for path in lists.into_iter().flatten().chain([&self.file]) {
             stamps.insert(key(path), stamp(host, path, 0)?);
         }
-        let note = Note { invocation: invocation(unit), drop_ins: self.drop_ins.clone(), stamps };
+        let note = Note { invocation: unit.invocation(), drop_ins: self.drop_ins.clone(), stamps };
         let text = serde_json::to_string(&note).map_err(|e| {
             ModuleError::failed(format!("cannot record the files of {}: {e}", self.name))
         })?;
@@ -94,11 +135,6 @@ fn subject(scope: Scope, name: &str) -> String {
 
 fn key(path: &Path) -> String {
     content_hash(path.as_os_str().as_encoded_bytes())
-}
-
-fn invocation(unit: &Unit) -> String {
-    // systemd before 232 has no invocation IDs.
-    format!("{} {}", unit.property("InvocationID"), unit.started_at().unwrap_or(0))
 }
 
 /// Combines the ctimes and sizes of a path and of everything below it. Unlike device and inode

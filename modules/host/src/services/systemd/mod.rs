@@ -21,7 +21,7 @@ pub use inputs::UnitInputs;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
-pub use readiness::{Probe, Readiness};
+pub use readiness::{Health, Probe, Readiness};
 pub use show::{Properties, Unit, full_unit_name};
 use std::path::{Path, PathBuf};
 
@@ -328,7 +328,7 @@ impl Units<'_> {
     /// Returns the first of `files` that changed after the unit was started, searching directories
     /// recursively. `None` if there is none or the unit is not running. In a plan, the result is
     /// unknown if an earlier task may write one of them.
-    pub fn file_changed_since_start(
+    fn file_changed_since_start(
         &mut self,
         unit: &Unit,
         files: &[PathBuf],
@@ -409,6 +409,11 @@ impl Units<'_> {
             }
         }
         Ok(false)
+    }
+
+    /// Returns true if an earlier task of this plan changes the unit, so that the running one says nothing.
+    pub fn is_predicted(&mut self, name: &str) -> bool {
+        self.host.planned_state(KIND, &self.overlay_key(name)).is_some()
     }
 
     /// Stores a unit's predicted state in the overlay. Does nothing in an apply.

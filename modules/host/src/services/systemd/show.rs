@@ -102,6 +102,33 @@ impl Unit {
         found
     }
 
+    /// Returns the words of the command lines in `ExecStart`, with options split from their values.
+    /// systemd prints no quotes, so a path with a space is split too.
+    pub fn command_words(&self) -> Vec<&str> {
+        let lines = self.property("ExecStart").split(" argv[]=").skip(1);
+        let lines = lines.filter_map(|rest| rest.split(" ; ignore_errors=").next());
+        let is_separator = |c: char| c.is_whitespace() || "=;'\"".contains(c);
+        lines.flat_map(|line| line.split(is_separator)).filter(|word| !word.is_empty()).collect()
+    }
+
+    /// Returns the unit's working directory, if it names one by its path.
+    pub fn working_directory(&self) -> Option<&str> {
+        Some(self.property("WorkingDirectory").trim_start_matches('!'))
+            .filter(|path| path.starts_with('/'))
+    }
+
+    /// Returns the paths of the unit's environment files.
+    pub fn environment_files(&self) -> impl Iterator<Item = &str> {
+        let lines = self.property("EnvironmentFiles").lines();
+        lines.filter_map(|line| Some(line.rsplit_once(" (ignore_errors=")?.0))
+    }
+
+    /// Identifies one start of the unit.
+    pub(crate) fn invocation(&self) -> String {
+        // systemd before 232 has no invocation IDs.
+        format!("{} {}", self.property("InvocationID"), self.started_at().unwrap_or(0))
+    }
+
     /// Returns the unit's start time in microseconds since boot; `None` if it is not running.
     pub fn started_at(&self) -> Option<u64> {
         ["ExecMainStartTimestampMonotonic", "ActiveEnterTimestampMonotonic"]

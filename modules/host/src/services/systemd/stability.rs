@@ -101,8 +101,7 @@ impl Units<'_> {
         name: &str,
         unit: &Unit,
     ) -> Result<bool, ModuleError> {
-        let is_predicted = self.host.planned_state(KIND, &self.overlay_key(name)).is_some();
-        if is_predicted || !unit.is_auto_restarted() {
+        if self.is_predicted(name) || !unit.is_auto_restarted() {
             return Ok(false);
         }
         if self.watch(name, &mut unit.clone())? == Stability::Crashing {
@@ -162,14 +161,13 @@ impl Units<'_> {
             return Ok(());
         }
         match self.watch(name, unit)? {
-            Stability::Stable => {
-                if unit.has_exited_unexpectedly() {
-                    self.host.warn(format!(
-                        "{name} exited right after it started, and is not running. If that is intended, set `Type: oneshot`; if the program forks, set `Type: forking`"
-                    ));
-                }
-                Ok(())
+            Stability::Stable if unit.has_exited_unexpectedly() => {
+                let message =
+                    format!("{name} ended right after it started\n{}", self.recent_log(name));
+                let hint = "for a job that is meant to end, set `Type: oneshot`; if the program forks, set `Type: forking`";
+                Err(Failure::new(message.trim_end()).hint(hint).into())
             }
+            Stability::Stable => Ok(()),
             Stability::Repeating => {
                 self.host.warn(format!(
                     "{name} exited with success right after it started, and systemd restarts it"

@@ -4,6 +4,7 @@ mod entries;
 
 use crate::files::edit::lineinfile::{create_parents, read_text};
 use entries::{Entry, parse_entries};
+use formats::key_document::{Document, Format};
 use host::Host;
 use host::files::edit::lines::{
     invalid_value_error, require_single_field, require_single_line, strip_line_ending,
@@ -166,6 +167,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let text: String = std::iter::once(bom)
         .chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str))
         .collect();
+    require_valid_toml(&args.path, existing, &text)?;
     let content = Content::of(host::files::encoding::to_raw_bytes(&text));
     let link = host.files().stat(&path)?.filter(|stat| stat.kind == FileKind::Link);
     let backup_path = match (link, before) {
@@ -182,6 +184,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = outcome.with("msg", message);
     let outcome = host.with_backup_file(outcome, backup_path);
     host.with_path_info(&path, outcome)
+}
+
+/// Fails if an edit turns a valid TOML file into an invalid one.
+fn require_valid_toml(path: &Path, before: &str, after: &str) -> Result<(), ModuleError> {
+    let is_toml = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"));
+    if is_toml
+        && let Err(reason) = Document::parse(Format::Toml, after)
+        && Document::parse(Format::Toml, before).is_ok()
+    {
+        let failure =
+            Failure::new(format!("the edit would make {} invalid TOML: {reason}", path.display()));
+        return Err(failure
+            .hint("use the module `config_keys`, which quotes values and reads TOML's lists")
+            .into());
+    }
+    Ok(())
 }
 
 /// Returns the attributes for a file that replaces a symlink: mode, owner and group default to

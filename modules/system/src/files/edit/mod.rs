@@ -1,6 +1,7 @@
 //! Modules that edit parts of text files.
 
 pub mod blockinfile;
+pub mod config_keys;
 pub mod genesis;
 pub mod ini_file;
 pub mod lineinfile;

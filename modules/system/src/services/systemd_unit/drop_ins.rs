@@ -2,10 +2,17 @@
 
 use host::Host;
 use host::services::systemd::Unit;
+use indexmap::IndexSet;
+use protocol::change::{Action, Change};
+use protocol::kind::Kind;
+use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
 
-/// Settings that decide what runs, and of which only the last value counts.
+/// Settings of which only the last value counts.
 const SINGLE_VALUED: [&str; 5] = ["User", "Group", "WorkingDirectory", "Type", "Restart"];
+
+/// Settings that decide what runs, and as whom. Container managers reset others for every service.
+const ESSENTIAL: [&str; 5] = ["ExecStart", "User", "Group", "WorkingDirectory", "Type"];
 
 /// Returns the unit's drop-ins in the order in which they apply, with those beside its file that
 /// systemd has not loaded yet.
@@ -39,17 +46,48 @@ pub(super) fn with_drop_ins(content: &str, file: &Path, unit: &Unit, host: &mut 
     settings
 }
 
-/// Warns about each drop-in that replaces a setting in `content`. An empty value resets a list.
-pub(super) fn warn_about_overrides(content: &str, file: &Path, unit: &Unit, host: &mut Host) {
+/// Fails if a drop-in replaces what `content` runs, and warns if it replaces another setting.
+pub(super) fn check_overrides(
+    name: &str,
+    content: &str,
+    file: &Path,
+    unit: &Unit,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let settings = with_drop_ins(content, file, unit, host);
     for path in paths(file, unit, host) {
         let Ok(Some(text)) = host.files().read(&path) else { continue };
-        for (key, value) in assignments(&String::from_utf8_lossy(&text)) {
-            let replaces = value.is_empty() || SINGLE_VALUED.contains(&key);
-            if replaces && assignments(content).any(|(name, ours)| name == key && ours != value) {
-                host.warn(format!("{} overrides the declared `{key}`", path.display()));
+        let text = String::from_utf8_lossy(&text);
+        let keys: IndexSet<&str> = assignments(&text).map(|(key, _)| key).collect();
+        for key in keys.into_iter().filter(|key| is_overridden(key, content, &settings)) {
+            let message = format!("{} overrides the declared `{key}`", path.display());
+            if !ESSENTIAL.contains(&key) {
+                host.warn(message);
+            } else if host.is_drift_check() {
+                host.record_change(
+                    Change::new(Action::Update, Kind::Unit, name)
+                        .field("state", message, "started"),
+                );
+            } else {
+                let hint = "remove the drop-in, or declare the same value in this task";
+                return Err(host.defer_failure(Failure::new(message).hint(hint)));
             }
         }
     }
+    Ok(())
+}
+
+/// Returns true if a value that `content` gives a setting is not in force with all `settings`.
+fn is_overridden(key: &str, content: &str, settings: &str) -> bool {
+    let in_force = |text| -> Vec<&str> {
+        let values: Vec<&str> =
+            assignments(text).filter(|(name, _)| *name == key).map(|(_, value)| value).collect();
+        let count = if SINGLE_VALUED.contains(&key) { 1 } else { usize::MAX };
+        // An empty value resets a list.
+        values.into_iter().rev().take(count).take_while(|value| !value.is_empty()).collect()
+    };
+    let effective = in_force(settings);
+    in_force(content).iter().any(|value| !effective.contains(value))
 }
 
 /// Returns the names and values of the settings in a unit file.
@@ -57,4 +95,9 @@ pub(super) fn assignments(text: &str) -> impl Iterator<Item = (&str, &str)> {
     text.lines()
         .filter_map(|line| line.split_once('='))
         .map(|(key, value)| (key.trim(), value.trim()))
+}
+
+/// Returns the value that is assigned to a setting last.
+pub(super) fn last_value<'a>(settings: &'a str, name: &str) -> Option<&'a str> {
+    assignments(settings).filter(|(key, _)| *key == name).last().map(|(_, value)| value)
 }

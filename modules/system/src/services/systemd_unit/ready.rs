@@ -2,47 +2,44 @@
 
 use super::Args;
 use host::Host;
-use host::services::systemd::{Probe, Readiness, Scope};
-use protocol::change::{Action, Change};
-use protocol::kind::Kind;
+use host::services::systemd::{Health, Probe, Readiness};
 use protocol::outcome::ModuleError;
 
 /// Returns the check that the arguments describe, if any.
 pub(super) fn declared_check(args: &Args) -> Result<Option<Readiness>, ModuleError> {
-    let probe = match (args.ready_port, &args.ready_url, &args.ready_pattern) {
+    let pattern = args.ready_pattern.as_deref();
+    let probe = match (args.ready_port, &args.ready_url, &args.ready_command) {
+        (_, None, None) if pattern.is_some() => {
+            return Err(ModuleError::failed(
+                "`ready_pattern` needs `ready_url` or `ready_command`",
+            ));
+        }
         (None, None, None) => return Ok(None),
         (Some(port), None, None) => Probe::Port(args.ready_host.clone(), port),
-        (None, Some(url), pattern) => Probe::of_url(url, pattern.as_deref())?,
-        (Some(_), Some(_), _) => {
-            return Err(ModuleError::failed("`ready_port` and `ready_url` exclude each other"));
+        (None, Some(url), None) => Probe::of_url(url, pattern)?,
+        (None, None, Some(command)) => Probe::of_command(command, pattern)?,
+        _ => {
+            return Err(ModuleError::failed(
+                "`ready_port`, `ready_url` and `ready_command` exclude each other",
+            ));
         }
-        (_, None, Some(_)) => return Err(ModuleError::failed("`ready_pattern` needs `ready_url`")),
     };
     Ok(Some(Readiness { probe, timeout_seconds: args.ready_timeout }))
 }
 
-/// An apply waits for the service. Otherwise a service that the task leaves alone is checked once.
-pub(super) fn require(
-    check: &Readiness,
-    host: &mut Host,
-    scope: Scope,
-    name: &str,
-) -> Result<(), ModuleError> {
-    if host.is_live() {
-        return check.wait(host, scope, name);
-    }
-    if host.has_changes() {
-        return Ok(());
-    }
-    match check.check() {
-        Ok(()) => {}
-        Err(_) if host.is_drift_check() => {
-            let change = Change::new(Action::Update, Kind::Unit, name);
-            host.record_change(change.field("state", "not ready", "ready"));
+/// Reports a running service that fails its check. Returns true if the task must restart it.
+pub(super) fn report(health: &Health, name: &str, host: &mut Host) -> bool {
+    match health {
+        Health::Ready | Health::Unchecked => {}
+        _ if host.is_drift_check() => host.record_change(Readiness::drift(name)),
+        Health::Hung(reason) => {
+            host.warn(format!("{name} was ready and no longer is, so it is restarted: {reason}"));
+            return true;
         }
-        Err(reason) => {
+        Health::NotReady(_) if host.is_live() => {}
+        Health::NotReady(reason) => {
             host.warn(format!("{name} is not ready, so an apply waits for it: {reason}"))
         }
     }
-    Ok(())
+    false
 }

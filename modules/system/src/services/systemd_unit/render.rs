@@ -7,9 +7,10 @@ use protocol::value::{Map, Value};
 
 /// Returns the unit file's content.
 pub(super) fn render_unit(args: &Args) -> Result<String, ModuleError> {
+    let service = with_command_line(args)?;
     let sections = [
         ("Unit", &args.unit),
-        ("Service", &args.service),
+        ("Service", &service),
         ("Socket", &args.socket),
         ("Timer", &args.timer),
         ("Install", &args.install),
@@ -33,6 +34,42 @@ pub(super) fn render_unit(args: &Args) -> Result<String, ModuleError> {
             Ok(rendered.collect::<Result<Vec<_>, _>>()?.join("\n"))
         }
     }
+}
+
+/// Returns the `[Service]` section, with `argv` as its `ExecStart`.
+fn with_command_line(args: &Args) -> Result<Option<Map>, ModuleError> {
+    let Some(argv) = &args.argv else { return Ok(args.service.clone()) };
+    let mut service = args.service.clone().unwrap_or_default();
+    if service.contains_key("ExecStart") {
+        return Err(ModuleError::failed("`argv` and `ExecStart` exclude each other"));
+    }
+    let word = |word: &Value| match word.reveal() {
+        Value::List(_) | Value::Map(_) | Value::Null => Err(ModuleError::failed(format!(
+            "an item of `argv` must be a string, not a {}",
+            word.type_name()
+        ))),
+        Value::Bool(flag) => Ok(flag.to_string()),
+        word => Ok(word.to_string()),
+    };
+    let words =
+        argv.as_list().unwrap_or_default().iter().map(word).collect::<Result<Vec<_>, _>>()?;
+    // systemd reads some characters before the program as options.
+    let is_program =
+        |word: &String| word.starts_with(|c: char| c == '/' || c == '_' || c.is_alphanumeric());
+    let Some((program, arguments)) = words.split_first().filter(|(program, _)| is_program(program))
+    else {
+        return Err(ModuleError::failed("`argv` must be a list that starts with the program"));
+    };
+    let arguments = arguments.iter().map(|argument| argument.replace('$', "$$"));
+    let is_plain = |word: &str| {
+        !word.is_empty()
+            && word.chars().all(|c| c.is_ascii_alphanumeric() || "/_-.,:=@+".contains(c))
+    };
+    let words = [program.clone()].into_iter().chain(arguments);
+    let words: Vec<String> =
+        words.map(|word| if is_plain(&word) { word } else { quoted(&word) }).collect();
+    service.insert("ExecStart".into(), words.join(" ").into());
+    Ok(Some(service))
 }
 
 /// Renders one section of a unit file. A list repeats its key.
@@ -121,8 +158,13 @@ fn render_variable(name: &Value, value: &Value) -> Result<String, ModuleError> {
         Value::Null => String::new(),
         value => value.to_string(),
     };
+    Ok(quoted(&format!("{name}={value}")))
+}
+
+/// Quotes a word so that systemd neither splits it nor expands a specifier in it.
+fn quoted(word: &str) -> String {
     let mut quoted = String::from('"');
-    for c in format!("{name}={value}").chars() {
+    for c in word.chars() {
         match c {
             '"' | '\\' => quoted.extend(['\\', c]),
             '%' => quoted.push_str("%%"),
@@ -130,7 +172,7 @@ fn render_variable(name: &Value, value: &Value) -> Result<String, ModuleError> {
             c => quoted.push(c),
         }
     }
-    Ok(quoted + "\"")
+    quoted + "\""
 }
 
 #[cfg(test)]

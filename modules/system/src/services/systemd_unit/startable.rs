@@ -1,7 +1,7 @@
 //! Checks that a running service could start again, before a restart stops it. `settings` is the
 //! text of the unit file and its drop-ins.
 
-use super::drop_ins::assignments;
+use super::drop_ins::{assignments, last_value};
 use host::Host;
 use host::services::systemd::{Scope, Unit};
 use protocol::outcome::{Failure, ModuleError};
@@ -38,9 +38,7 @@ pub(super) fn require_accounts(
     scope: Scope,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let is_dynamic = last_value(settings, "DynamicUser").is_some_and(|value| {
-        !["", "0", "no", "n", "false", "f", "off"].contains(&value.to_lowercase().as_str())
-    });
+    let is_dynamic = last_value(settings, "DynamicUser").is_some_and(is_true);
     // Other commands already run under the account.
     let may_create_account = assignments(settings).any(|(key, value)| {
         let mut prefix = value.chars().take_while(|character| "@-:+!".contains(*character));
@@ -119,7 +117,7 @@ fn is_literal(word: &str) -> bool {
     !word.contains(['%', '\\', '"', '\'', '*', '?', '['])
 }
 
-/// Returns the value that is assigned to a setting last.
-fn last_value<'a>(settings: &'a str, name: &str) -> Option<&'a str> {
-    assignments(settings).filter(|(key, _)| *key == name).last().map(|(_, value)| value)
+/// Parses a boolean setting.
+pub(super) fn is_true(value: &str) -> bool {
+    !["", "0", "no", "n", "false", "f", "off"].contains(&value.to_lowercase().as_str())
 }

@@ -6,7 +6,7 @@
 - name: Close the node's ports
   firewall:
     ports: "{{ ethereum_ports }}"
-    state: closed
+    state: absent
   when: ethereum_firewall | bool
 
 - name: Remove the node's directory, keys, chain and client

@@ -14,7 +14,7 @@
 - name: Close the ports
   firewall:
     ports: "{{ jubatus_all_ports }}"
-    state: closed
+    state: absent
   when: jubatus_firewall | bool
 
 - name: Remove the cluster from ZooKeeper if no host remains

@@ -7,7 +7,7 @@
 - name: Close the supervisor's port
   firewall:
     ports: ["{{ jubatus_visor_port }}"]
-    state: closed
+    state: absent
   when:
     - jubatus_removed_supervisor is changed and jubatus_firewall | bool
     - jubatus_visor_port | int not in jubatus_all_ports | map('int')

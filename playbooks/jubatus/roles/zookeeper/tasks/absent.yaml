@@ -6,7 +6,7 @@
 - name: Close the ports
   firewall:
     ports: "{{ zookeeper_ports }}"
-    state: closed
+    state: absent
   when: zookeeper_firewall | bool
 
 - name: Remove the package and its settings

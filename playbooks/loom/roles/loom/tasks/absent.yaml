@@ -13,7 +13,7 @@
 - name: Close the ports
   firewall:
     ports: "{{ loom_ports }}"
-    state: closed
+    state: absent
   when: loom_firewall | bool and not loom_local | bool
 
 - name: Remove the node's directory and keys

@@ -21,6 +21,8 @@ quorum_rpc_address: 127.0.0.1
 quorum_rpc_port: 22000
 
 # Genesis settings. An existing chain keeps the values that it was created with.
+# To correct them before any node has started, set `quorum_replace_genesis` for one apply.
+quorum_replace_genesis: false
 quorum_network_id: 10
 quorum_gas_limit: "0xE0000000"
 quorum_alloc: {}

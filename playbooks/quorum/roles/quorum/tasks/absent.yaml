@@ -53,7 +53,7 @@
 - name: Close the ports
   firewall:
     ports: "{{ quorum_ports }}"
-    state: closed
+    state: absent
   when: quorum_firewall | bool
 
 - name: Remove the node's directory, key, chain and binaries

@@ -21,6 +21,7 @@
     data: "{{ quorum_data }}/geth/chaindata"
     parts: "{{ groups['quorum'] | map('extract', hostvars) | map(attribute='quorum_genesis', default=none) | list }}"
     merge: []
+    replace: "{{ quorum_replace_genesis }}"
     owner: "{{ quorum_user }}"
     group: "{{ quorum_user }}"
     mode: "0644"

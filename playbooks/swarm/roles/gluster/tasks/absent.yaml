@@ -19,7 +19,13 @@
   firewall:
     ports: "{{ gluster_ports }}"
     sources: "{{ cluster_addresses.values() | list }}"
-    state: closed
+    state: absent
+  when: cluster_firewall | bool and cluster_keeps
+
+- name: Stop filtering the ports of GlusterFS
+  firewall:
+    ports: "{{ gluster_ports }}"
+    state: absent
   when: cluster_firewall | bool and cluster_keeps
 
 - name: Remove GlusterFS

@@ -2,10 +2,16 @@
   firewall:
     ports: "{{ item.ports }}"
     sources: "{{ item.sources }}"
-    state: closed
+    state: absent
   loop: "{{ pgpool_openings }}"
   loop_control:
     label: "{{ item.ports | join(', ') }}"
+  when: cluster_firewall | bool
+
+- name: Stop filtering the ports of Pgpool
+  firewall:
+    ports: "{{ pgpool_openings | map(attribute='ports') | flatten | unique }}"
+    state: absent
   when: cluster_firewall | bool
 
 - name: Remove Pgpool-II

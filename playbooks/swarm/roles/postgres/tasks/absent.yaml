@@ -2,7 +2,13 @@
   firewall:
     ports: "{{ postgres_port }}/tcp"
     sources: "{{ cluster_addresses.values() | list }}"
-    state: closed
+    state: absent
+  when: cluster_firewall | bool and cluster_keeps
+
+- name: Stop filtering the ports of PostgreSQL
+  firewall:
+    ports: "{{ postgres_port }}/tcp"
+    state: absent
   when: cluster_firewall | bool and cluster_keeps
 
 - name: Remove the fencing service

@@ -17,7 +17,13 @@
   firewall:
     ports: "{{ swarm_ports }}"
     sources: "{{ cluster_addresses.values() | list }}"
-    state: closed
+    state: absent
+  when: cluster_firewall | bool
+
+- name: Stop filtering the ports of the swarm
+  firewall:
+    ports: "{{ swarm_ports }}"
+    state: absent
   when: cluster_firewall | bool
 
 - name: Remove Docker Engine

@@ -46,6 +46,7 @@ pub(crate) fn may_send_content(module: &str) -> bool {
             | "unarchive"
             | "script"
             | "binary"
+            | "genesis"
             | "assemble"
             | "uri"
             | "k8s"
@@ -128,7 +129,7 @@ pub(crate) fn prepare(
         None => true,
     };
     let source = args.get("src").map(|v| v.reveal().to_string());
-    let sends_content = matches!(name, "copy" | "binary" | "uri")
+    let sends_content = matches!(name, "copy" | "binary" | "genesis" | "uri")
         || name == "unarchive" && !source.as_deref().unwrap_or_default().contains("://");
     if let (Some(source), true, true) = (source, is_on_controller, sends_content) {
         if let Some(cause) = args.get("src").and_then(Value::first_unknown) {

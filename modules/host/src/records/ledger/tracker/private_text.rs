@@ -15,8 +15,18 @@ use protocol::url_passwords;
 use protocol::value::{Map, Value};
 
 /// The arguments with the text that a module writes into a file, or removes from it.
-const TEXT_ARGUMENTS: [&str; 9] =
-    ["content", "line", "block", "value", "values", "job", "replace", "regexp", "search_string"];
+const TEXT_ARGUMENTS: [&str; 10] = [
+    "content",
+    "line",
+    "block",
+    "value",
+    "values",
+    "job",
+    "replace",
+    "regexp",
+    "search_string",
+    "set",
+];
 
 fn is_text_argument(name: &Value) -> bool {
     name.as_str().is_some_and(|name| TEXT_ARGUMENTS.contains(&name))

@@ -5,6 +5,7 @@ mod recorder;
 
 use super::messages::UndoRecording;
 use super::model::CopySource;
+use super::model::KeyEdit;
 use super::observe::ObserveOptions;
 use super::resource::{Resource, ServiceManager};
 use super::store::UndoLogWriter;
@@ -16,6 +17,7 @@ use crate::services::systemd::Scope;
 use crate::system::settings::Setting;
 use crate::traits::ModuleTraits;
 use crate::{Command, Host, ModuleRun};
+use formats::key_document::{Document, Format, KeyPath};
 use protocol::change::{Action, Change};
 use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
@@ -40,6 +42,8 @@ pub fn begin_undo_recording(
         is_task: false,
         sources: Vec::new(),
         dependent_data: Vec::new(),
+        key_edit: None,
+        keeps_large_predecessor: traits.keeps_large_predecessor,
         last_source: None,
         manager: Some(ServiceManager::System),
         watched: Vec::new(),
@@ -209,6 +213,19 @@ impl Host {
         }
     }
 
+    /// Notes that the next file that the module writes is `document`, and differs only in these keys. An
+    /// undo can then revert them even if other keys have changed since.
+    pub fn record_key_edit(&mut self, format: Format, document: &Document, keys: &[&KeyPath]) {
+        let Some(capture) = self.memory.agent.get_mut::<Capture>().filter(|_| self.live) else {
+            return;
+        };
+        let keys = keys.iter().map(|path| ((*path).clone(), KeyEdit::digest_of(document, path)));
+        let edit = KeyEdit { format, keys: keys.collect() };
+        let is_public =
+            |path: &KeyPath| capture.secrets.mask_name(&path.to_string()) == path.to_string();
+        capture.key_edit = edit.keys.iter().all(|(path, _)| is_public(path)).then_some(edit);
+    }
+
     /// Returns the last file on the host that the current request has copied from.
     pub(in crate::records) fn last_copy_source(&self) -> Option<&Path> {
         self.memory.agent.get::<Capture>()?.last_source.as_deref()
@@ -236,6 +253,13 @@ impl Host {
         self.with_recorder(&mut |recorder| {
             recorder
                 .watch(Resource::new(Kind::Parameter, name.to_owned()), ObserveOptions::CONTENT);
+        });
+    }
+
+    /// Notes that a change which is about to be recorded only summarises changes to files and units.
+    pub(crate) fn mark_as_recorded_by_files(&mut self, change: &Change) {
+        self.with_recorder(&mut |recorder| {
+            recorder.capture.detailed_change = Some((change.kind.to_string(), change.name.clone()));
         });
     }
 

@@ -3,16 +3,18 @@
 use super::home_owners::HomeOwners;
 use super::model::Group;
 use super::model::{
-    CONTENT_FIELD, ContentOrigin, Fields, OVER_LIMIT_REASON, Record, State, UnrecordedPath, fields,
+    CONTENT_FIELD, ContentOrigin, Fields, KeyEdit, OVER_LIMIT_REASON, Record, State,
+    UnrecordedPath, fields,
 };
 use super::pack::PackIndex;
 use super::resource::Resource;
 use super::{store, xattr_fields};
 use crate::calls::io_error_message;
+use crate::records::ledger::journal::encryption::RecordKeys;
 use indexmap::{IndexMap, IndexSet};
 use protocol::kind::Kind;
 use protocol::ledger::TaskOwner;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
@@ -28,6 +30,8 @@ pub(super) struct History {
     /// The directories that hold the runs' logs and saved contents.
     pub(super) run_directories: Vec<PathBuf>,
     packs: OnceLock<PackIndex>,
+    /// The files in which only some keys are reverted, as they will be then, by their digests.
+    pub(super) merged_contents: HashMap<String, Vec<u8>>,
     /// The paths that did not exist before the oldest run, including temporary ones.
     new_paths: HashSet<String>,
     /// The files that the runs have changed, and then returned to their previous content.
@@ -52,6 +56,8 @@ pub(super) struct ResourceHistory {
     pub(super) unsaved_reason: Option<String>,
     pub(super) groups: IndexSet<Group>,
     pub(super) origin: ContentOrigin,
+    /// For each write of its content, oldest first, the keys that it changed if that was all.
+    pub(super) key_edits: Vec<Option<KeyEdit>>,
     /// True if it was a link to nothing before the runs.
     pub(super) was_dangling: bool,
 }
@@ -130,9 +136,12 @@ impl History {
         history
     }
 
-    /// Returns the content with this digest from the runs' packs.
-    pub(super) fn packed_content(&self, hash: &str) -> Option<Vec<u8>> {
-        self.packs.get_or_init(|| PackIndex::of_runs(&self.run_directories)).read(hash)
+    /// Returns the content with this digest, unless it is missing, damaged or encrypted with another key.
+    pub(super) fn content(&self, hash: &str, keys: &RecordKeys) -> Option<Vec<u8>> {
+        let packed =
+            || self.packs.get_or_init(|| PackIndex::of_runs(&self.run_directories)).read(hash);
+        let merged = self.merged_contents.get(hash).cloned();
+        merged.or_else(|| store::read_content(&self.run_directories, hash, keys)).or_else(packed)
     }
 
     /// Returns true if the runs being undone created one of the directories above a path.
@@ -166,6 +175,7 @@ impl History {
             .flat_map(|changes| &changes.origin.sources);
         let sources: IndexSet<_> = inherited.chain(&origin.sources).cloned().collect();
         if let Some(changes) = self.resources.get_mut(resource) {
+            changes.key_edits.push(origin.key_edit.clone());
             changes.origin.is_declared |= origin.is_declared;
             changes.origin.dependent_data.extend(origin.dependent_data.iter().cloned());
             changes.origin.sources = sources.into_iter().collect();
@@ -356,6 +366,27 @@ impl ResourceHistory {
             }
         }
         RestoreTarget { state, obstacle: None }
+    }
+
+    /// Replaces the history by one change, which leads from the content with this digest to the `current`
+    /// state. Attributes that somebody has changed since the runs stay as they are.
+    pub(super) fn rebase(&mut self, current: Fields, content_digest: String) {
+        let last = self
+            .transitions
+            .iter()
+            .fold(None, |state, it| merge_states(state, &it.after.clone().flatten()));
+        let mut before = current.clone();
+        for (name, value) in self.original_state().into_iter().flatten() {
+            if last.as_ref().and_then(|last| last.get(&name)) == current.get(&name) {
+                before.insert(name, value);
+            }
+        }
+        before.insert(CONTENT_FIELD.to_owned(), content_digest);
+        self.transitions.truncate(1);
+        for transition in &mut self.transitions {
+            (transition.before, transition.after) =
+                (Some(before.clone()), Some(Some(current.clone())));
+        }
     }
 
     /// For a resource whose fields are all booleans: returns the original values of those that the

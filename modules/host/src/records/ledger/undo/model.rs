@@ -2,6 +2,7 @@
 
 use super::resource::Resource;
 use crate::records::secret_files::original_of_backup;
+use formats::key_document::{Document, Format, KeyPath};
 use protocol::kind::Kind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -121,6 +122,26 @@ pub(super) struct ContentOrigin {
     /// The paths at which a service will create data that is valid only with this content.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) dependent_data: Vec<Resource>,
+    /// The keys in which the content differs from the previous one, if nothing else does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) key_edit: Option<KeyEdit>,
+}
+
+/// The keys of a TOML or JSON file that a task has changed.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct KeyEdit {
+    pub(super) format: Format,
+    /// Each path, with the digest of its new value.
+    pub(super) keys: Vec<(KeyPath, String)>,
+}
+
+impl KeyEdit {
+    /// Returns the digest of a key's value, which differs from that of any value if the key is missing.
+    pub(super) fn digest_of(document: &Document, path: &KeyPath) -> String {
+        formats::digest::content_hash(
+            document.get(path).map(ToString::to_string).unwrap_or_default().as_bytes(),
+        )
+    }
 }
 
 /// A file on the host from which a task has copied.

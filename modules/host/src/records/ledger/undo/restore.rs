@@ -3,6 +3,7 @@
 mod accounts;
 mod assess;
 mod firewall;
+mod keys;
 mod other_owners;
 mod owner_changes;
 mod packages;
@@ -228,10 +229,8 @@ impl Restorer<'_> {
         state: &Fields,
         history: &ResourceHistory,
     ) -> Result<Vec<u8>, Obstacle> {
-        let (directories, hash) = (&self.history.run_directories, field(state, CONTENT_FIELD));
-        store::read_content(directories, hash, &self.request.context.keys)
-            .or_else(|| self.history.packed_content(hash))
-            .ok_or_else(|| {
+        self.history.content(field(state, CONTENT_FIELD), &self.request.context.keys).ok_or_else(
+            || {
                 if let Some(key) = self.required_key(state) {
                     return Obstacle::Reason(format!(
                         "its previous content is encrypted with {key}"
@@ -242,7 +241,8 @@ impl Restorer<'_> {
                     .as_deref()
                     .unwrap_or("its saved content is missing or damaged, or was secret")
                     .into()
-            })
+            },
+        )
     }
 
     fn required_key(&self, state: &Fields) -> Option<String> {

@@ -2,6 +2,7 @@
 //! contents in files named by their digests, or in packs.
 
 mod private_backups;
+pub(super) mod programs;
 
 use super::messages::{RunEnd, StoredRun, UndoRecording};
 use super::model::Record;
@@ -157,7 +158,11 @@ pub(in crate::records::ledger) fn stored_runs(owner: &TaskOwner) -> Result<Vec<S
 
 fn data_bytes(directory: &Path) -> u64 {
     let files = entries(directory).filter(|entry| entry.file_name() != METADATA_FILE);
-    files.filter_map(|entry| entry.metadata().ok()).map(|file| file.len()).sum()
+    files
+        .filter(|entry| !programs::is_program(&entry.path()))
+        .filter_map(|entry| entry.metadata().ok())
+        .map(|file| file.len())
+        .sum()
 }
 
 /// Deletes a run's changes. Its metadata stays, so that an undo can report what is missing.

@@ -1,8 +1,9 @@
-//! Keeps the genesis of a chain that has started. A genesis identifies its chain, so a node with
+//! Keeps a genesis once it is agreed. A genesis identifies its chain, so a node with
 //! another one can never join it.
 
-use super::merge::get_path;
-use super::{Args, founders, numbers, own};
+use super::merge::{digest_of, has_several_validators};
+use super::{Args, own, settings};
+use formats::json_numbers;
 use host::Host;
 use host::files::FileKind;
 use protocol::change::{Action, Change};
@@ -10,21 +11,70 @@ use protocol::kind::RECREATED_FIELD;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
+use std::path::PathBuf;
 
 const HAS_DATA: &str = "has_data";
 /// The return value with the text of a started node's genesis.
 const AGREED: &str = "agreed_text";
-/// The return value with the text of a merged genesis, on a node that has no data.
+/// The return value with the text of an agreed genesis, on a node that has no data.
 const MERGED: &str = "merged_text";
 const REPLACE_HINT: &str =
     "to start a new chain instead, set `replace: true` and delete the data of every node";
 
+/// A genesis, with the exact text of its file.
+pub(super) struct Genesis {
+    pub(super) json: Json,
+    pub(super) text: String,
+}
+
+impl Genesis {
+    /// Parses the genesis of `origin`, such as a node.
+    pub(super) fn parse(origin: &str, text: String) -> Result<Genesis, ModuleError> {
+        match json_numbers::parse(text.as_bytes()) {
+            Ok(json) if json.is_object() => Ok(Genesis { json, text }),
+            Ok(_) => {
+                Err(ModuleError::failed(format!("the genesis of {origin} is not a JSON object")))
+            }
+            Err(error) => {
+                Err(ModuleError::failed(format!("the genesis of {origin} is not JSON: {error}")))
+            }
+        }
+    }
+}
+
 /// Where the content of the genesis file comes from.
 pub(super) enum Source {
-    /// The genesis of the started nodes, and its text.
-    Agreed(Json, String),
+    /// The genesis that nodes with data run on. A node without data gets it whatever it had.
+    Running(Genesis),
+    /// A genesis that nodes have agreed on, or that the task supplies.
+    Finished(Genesis),
     /// The nodes' own files, which are to be merged.
     Parts(Vec<Value>),
+}
+
+/// A node may generate its genesis again, or somebody may edit it, so the agreed one has its own file.
+pub(super) fn agreed_path(args: &Args) -> PathBuf {
+    own::with_suffix(&args.path, host::AGREED_SUFFIX)
+}
+
+/// Returns the agreed genesis, if this node holds it.
+pub(super) fn held_text(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    if let Some(text) = host.files().read(&agreed_path(args))? {
+        return Ok(Some(String::from_utf8_lossy(&text).into_owned()));
+    }
+    if let Some(text) = started_text(args, host)? {
+        return Ok(Some(text));
+    }
+    if let Some(text) = own::merged_text(args, host)? {
+        return Ok(Some(text));
+    }
+    // A file that was right from the start has no copy beside it.
+    let Some(file) = host.files().read(&args.path)? else { return Ok(None) };
+    let is_agreed = match host.recorded_chain(&args.path)? {
+        Some(recorded) => json_numbers::parse(&file).is_ok_and(|json| digest_of(&json) == recorded),
+        None => args.founders.is_none() && host.is_as_left_by("genesis", &args.path)?,
+    };
+    Ok(is_agreed.then(|| String::from_utf8_lossy(&file).into_owned()))
 }
 
 pub(super) fn has_data(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
@@ -53,7 +103,7 @@ pub(super) fn describe_node(args: &Args, host: &mut Host) -> Result<Outcome, Mod
     }
     let agreed = started_text(args, host)?.map_or(Value::Null, Value::from);
     let has_data = has_data(args, host)?;
-    let merged = if has_data { None } else { own::merged_text(args, host)? };
+    let merged = if has_data { None } else { held_text(args, host)? };
     Ok(Outcome::new().with(HAS_DATA, has_data).with(AGREED, agreed).with(MERGED, merged))
 }
 
@@ -82,7 +132,7 @@ pub(super) fn find(args: &Args, host: &mut Host, parts: &[Value]) -> Result<Sour
         holders.extend(text.map(|text| (format!("the node of part {number}"), text.to_owned())));
     }
     if is_started && !args.replace {
-        return agree(args, holders);
+        return agree(args, holders).map(Source::Running);
     }
     if let Some(number) = absent {
         return Err(Failure::new(format!(
@@ -95,12 +145,8 @@ pub(super) fn find(args: &Args, host: &mut Host, parts: &[Value]) -> Result<Sour
 }
 
 /// Returns the genesis that all `holders` have. Each is a description of a node and its file's text.
-pub(super) fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Source, ModuleError> {
-    let parse = |(node, text): &(String, String)| {
-        numbers::parse(text.as_bytes()).map_err(|error| {
-            ModuleError::failed(format!("the genesis of {node} is not JSON: {error}"))
-        })
-    };
+pub(super) fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Genesis, ModuleError> {
+    let parse = |(node, text): &(String, String)| Genesis::parse(node, text.clone());
     let Some(first) = holders.first() else {
         return Err(Failure::new(
             "the chain has started, but no node with data has a genesis file",
@@ -110,7 +156,7 @@ pub(super) fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Sourc
     };
     let genesis = parse(first)?;
     for other in holders.iter().filter(|other| other.1 != first.1) {
-        if parse(other)? != genesis {
+        if parse(other)?.json != genesis.json {
             return Err(Failure::new(format!(
                 "{} and {} have started with different genesis files",
                 first.0, other.0
@@ -122,62 +168,84 @@ pub(super) fn agree(args: &Args, holders: Vec<(String, String)>) -> Result<Sourc
             .into());
         }
     }
-    for (path, value) in &args.set {
-        if get_path(&genesis, &path.to_string()) != Some(&numbers::from_value(value)) {
-            return Err(Failure::new(format!(
-                "`set` changes `{path}` in the genesis of a chain that has started"
-            ))
+    if let Some(path) = settings::first_difference(args, &genesis.json) {
+        return Err(Failure::new(format!("the task changes `{path}` in a genesis that is agreed"))
             .hint(format!("set the chain's value again; {REPLACE_HINT}"))
             .into());
-        }
     }
-    Ok(Source::Agreed(genesis, first.1.clone()))
+    Ok(genesis)
 }
 
-/// Fails if `merged` differs from what any node has agreed on, and nothing but the absence of `data`
-/// says that the chain has not started. `nodes` are the results of `state: own`.
+/// Fails if writing `genesis` would end a chain that the task may not end, and otherwise reports that it
+/// does. `nodes` are the task's `parts`.
 pub(super) fn require_consent(
     args: &Args,
     host: &mut Host,
     nodes: &[Value],
-    merged: &Json,
+    genesis: &Json,
 ) -> Result<(), ModuleError> {
-    let Some(data) = args.data.as_ref().filter(|_| !args.replace) else { return Ok(()) };
-    let own = own::merged_text(args, host)?;
-    let others = nodes.iter().filter_map(|node| node.get(MERGED)?.as_str());
-    let differs = |text: &str| numbers::parse(text.as_bytes()).is_ok_and(|old| old != *merged);
-    if !own.as_deref().into_iter().chain(others).any(differs) {
-        return Ok(());
+    let differs =
+        |text: &str| !json_numbers::parse(text.as_bytes()).is_ok_and(|other| other == *genesis);
+    let texts_of =
+        |name: &'static str| nodes.iter().filter_map(move |node| node.get(name)?.as_str());
+    let path = args.path.display().to_string();
+    let started = started_text(args, host)?;
+    // With `replace`, the controller passes only the genesis of a founder that has data.
+    let started_elsewhere = args.agreed.as_deref().filter(|_| args.replace);
+    if args.replace
+        && started
+            .as_deref()
+            .into_iter()
+            .chain(started_elsewhere)
+            .chain(texts_of(AGREED))
+            .any(differs)
+    {
+        let data = args.data.as_ref().map(|data| data.display().to_string()).unwrap_or_default();
+        return Err(Failure::new(format!(
+            "cannot replace {path}: a node has {data}, and would ignore the new genesis"
+        ))
+        .hint("to start a new chain, stop every node and delete its data first")
+        .into());
     }
-    let data = data.display();
-    Err(Failure::new(format!("the agreed genesis would change, because no node has {data}"))
-        .hint(format!("if the chain has started, correct `data`; {REPLACE_HINT}"))
-        .into())
+    let held = held_text(args, host)?;
+    let file = host.files().read(&args.path)?.and_then(|file| json_numbers::parse(&file).ok());
+    let objection = if held.as_deref().into_iter().chain(texts_of(MERGED)).any(differs) {
+        let failure = match &args.data {
+            Some(data) if started.is_none() => Failure::new(format!(
+                "the agreed genesis would change, because no node has {}",
+                data.display()
+            )),
+            _ => Failure::new(format!("the agreed genesis in {path} would change")),
+        };
+        failure
+            .hint(format!("correct the task, or use `founders` to let a node join; {REPLACE_HINT}"))
+    } else if held.is_some() {
+        return Ok(());
+    } else if host
+        .recorded_chain(&args.path)?
+        .is_some_and(|recorded| recorded != digest_of(genesis))
+    {
+        lost_chain_failure(args)
+    } else if file.is_some_and(|file| file != *genesis && has_several_validators(args, &file)) {
+        Failure::new(format!(
+            "{path} lists several validators, so it may be that of another chain which runs already"
+        ))
+        .hint("to adopt that chain, put this node in `founders`. To discard it, delete the file")
+    } else {
+        return Ok(());
+    };
+    if !args.replace {
+        return Err(objection.into());
+    }
+    let change = Change::new(Action::Update, "genesis", path);
+    host.record_change(change.field(RECREATED_FIELD, false, true));
+    Ok(())
 }
 
-/// Reports that `merged` ends this node's chain, or may end it if the task does not name its data.
-pub(super) fn announce_new_genesis(
-    args: &Args,
-    host: &mut Host,
-    merged: &Json,
-) -> Result<(), ModuleError> {
-    let Some(file) = host.files().read(&args.path)? else { return Ok(()) };
-    if numbers::parse(&file).is_ok_and(|present| present == *merged) {
-        return Ok(());
-    }
-    let path = args.path.display().to_string();
-    let replaces_agreed = args.founders.is_some()
-        && founders::held_text(args, host)?
-            .is_some_and(|text| !numbers::parse(text.as_bytes()).is_ok_and(|old| old == *merged));
-    if replaces_agreed || has_data(args, host)? {
-        let change = Change::new(Action::Update, "genesis", path);
-        host.record_change(change.field(RECREATED_FIELD, false, true));
-    } else if args.data.is_none() && args.founders.is_none() && own::is_merged(args, host, &file)? {
-        host.warn(format!(
-            "a new genesis in {path} starts a new chain; to keep a chain that has started, set `data`"
-        ));
-    }
-    Ok(())
+/// Explains that the host has recorded a chain whose genesis it no longer has.
+pub(super) fn lost_chain_failure(args: &Args) -> Failure {
+    Failure::new(format!("this host has recorded a chain, but {} is no longer its genesis", args.path.display()))
+        .hint("is its disk mounted? Restore the file, or include a node that has it. To start a new chain, set `replace: true`")
 }
 
 #[cfg(test)]
@@ -204,7 +272,7 @@ mod tests {
                 harness.write(node, json!({"time": node, "validators": [node]}).to_string());
             }
             let (outcome, _) = harness.apply(&MODULE, arguments(node, &json!({"state": "own"})));
-            numbers::from_value(&Value::from(outcome.returns))
+            json_numbers::from_value(&Value::from(outcome.returns))
         };
         nodes.split(' ').map(part).collect()
     }
@@ -285,7 +353,7 @@ mod tests {
             let own = json!({"state": "own", "part": {"limit": limit}});
             let (own, changes) = harness.apply(&MODULE, arguments("a", &own));
             assert!(changes.is_empty());
-            let parts = [numbers::from_value(&Value::from(own.returns))];
+            let parts = [json_numbers::from_value(&Value::from(own.returns))];
             harness.apply(&MODULE, arguments("a", &json!({"parts": parts, "merge": []})));
             assert!(harness.read("a").unwrap().contains(&format!("\"limit\": {expected}")));
         }

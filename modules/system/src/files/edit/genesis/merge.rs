@@ -1,7 +1,8 @@
 //! Merges the nodes' genesis documents into one.
 
-use super::{Args, numbers};
+use super::Args;
 use formats::digest::content_hash;
+use formats::json_numbers;
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
 use std::collections::btree_map::Entry;
@@ -9,14 +10,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The paths at which Tendermint and Ethereum keep a chain's ID.
 const CHAIN_ID_PATHS: [&str; 2] = ["chain_id", "config.chainId"];
+/// The paths at which CometBFT and the Cosmos SDK keep a chain's first validators.
+const VALIDATOR_PATHS: [&str; 3] =
+    ["validators", "consensus.validators", "app_state.genutil.gen_txs"];
+
 /// The number of hex digits in an item's ID.
 const ID_DIGITS: usize = 16;
 
 /// The result of a merge.
 pub(super) struct Merged {
     pub(super) genesis: Json,
-    /// The number of items at each merged path.
-    pub(super) counts: Vec<(String, usize)>,
+    /// Names two parts that have the same items. No chain may be founded on them.
+    pub(super) duplicate: Option<Failure>,
     pub(super) warnings: Vec<String>,
 }
 
@@ -47,6 +52,7 @@ pub(super) fn merge_parts(args: &Args, parts: &[Json]) -> Result<Merged, ModuleE
         ranked.push(((sort_key.is_empty(), sort_key, canonical_json(json)), Part { number, json }));
     }
     ranked.sort_by(|a, b| a.0.cmp(&b.0));
+    let mut duplicate = None;
     for (((is_empty, first_keys, _), first), ((_, second_keys, _), second)) in
         ranked.iter().zip(ranked.iter().skip(1))
     {
@@ -56,18 +62,14 @@ pub(super) fn merge_parts(args: &Args, parts: &[Json]) -> Result<Merged, ModuleE
                 None => format!("parts {} and {} of `parts`", first.number, second.number),
             };
             let message = format!("{nodes} have the same items, so one of them adds nothing");
-            // Only in the oldest form can the next merge correct this.
-            if args.data.is_some() || args.founders.is_some() {
-                return Err(Failure::new(message)
-                    .hint("two nodes with one key sign conflicting votes: generate a new key on one of them")
-                    .into());
-            }
-            warnings.push(format!("{message}. Do two nodes share a key?"));
+            duplicate = Some(Failure::new(message).hint(
+                "if these nodes run a chain already, set `data` to their block store to adopt it. Otherwise they \
+                 share a key, and would sign conflicting votes: generate a new key on one of them",
+            ));
         }
     }
     let parts: Vec<Part<'_>> = ranked.into_iter().map(|(_, part)| part).collect();
     let mut genesis = parts[0].json.clone();
-    let mut counts = Vec::new();
     for path in &paths {
         let (joined, count) = join_items(&parts, path, key)?;
         if count == 0 && get_path(&genesis, path).is_none() {
@@ -79,14 +81,10 @@ pub(super) fn merge_parts(args: &Args, parts: &[Json]) -> Result<Merged, ModuleE
         for part in parts.iter().filter(|part| get_path(part.json, path).is_none()) {
             warnings.push(format!("part {} of `parts` has no `{path}` to merge", part.number));
         }
-        counts.push((path.clone(), count));
         set_path(&mut genesis, path, joined)?;
     }
-    for (path, value) in &args.set {
-        set_path(&mut genesis, &path.to_string(), numbers::from_value(value))?;
-    }
     warnings.extend(chain_id_warning(args, &parts));
-    Ok(Merged { genesis, counts, warnings })
+    Ok(Merged { genesis, duplicate, warnings })
 }
 
 /// Returns the paths in `merge` with their wildcards expanded. A path that no part has is an error,
@@ -144,7 +142,7 @@ fn join_items(
                 Entry::Occupied(entry) => {
                     return Err(Failure::new(format!(
                         "`{path}` has two different items with the key {}, in parts {} and {} of `parts`",
-                        numbers::restore(entry.key()),
+                        json_numbers::restore(entry.key()),
                         entry.get().0.min(part.number),
                         entry.get().0.max(part.number)
                     ))
@@ -196,6 +194,20 @@ pub(super) fn count_items(args: &Args, genesis: &Json) -> Vec<(String, usize)> {
     paths.filter_map(count).collect()
 }
 
+/// Returns true if a genesis lists several validators, which a node that was just initialised does not.
+pub(super) fn has_several_validators(args: &Args, genesis: &Json) -> bool {
+    let declared =
+        args.merge.iter().map(String::as_str).filter(|path| path.ends_with("validators"));
+    let mut paths =
+        declared.chain(VALIDATOR_PATHS).flat_map(|pattern| expand_wildcards(genesis, pattern));
+    paths.any(|path| matches!(items_with_merge_keys(genesis, &path, None), Ok(Some(items)) if items.len() > 1))
+}
+
+/// Returns a digest that depends on a genesis' values, but not on its layout.
+pub(super) fn digest_of(genesis: &Json) -> String {
+    content_hash(canonical_json(genesis).as_bytes())
+}
+
 /// Looks up a dotted path in JSON; numbers index arrays.
 pub(super) fn get_path<'a>(json: &'a Json, path: &str) -> Option<&'a Json> {
     path.split('.').try_fold(json, |json, name| match json {
@@ -216,7 +228,7 @@ fn expand_wildcards(json: &Json, path: &str) -> Vec<String> {
 }
 
 /// Sets the value at a dotted path, creating missing objects on the way.
-fn set_path(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
+pub(super) fn set_path(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
     let mut current = json;
     for name in path.split('.') {
         if current.is_null() {
@@ -266,7 +278,7 @@ fn items_with_merge_keys(
 fn merge_key(item: &Json, key: Option<&str>) -> Result<String, ModuleError> {
     match key {
         Some(key) => get_path(item, key).map(canonical_json).ok_or_else(|| {
-            let item = numbers::restore(&canonical_json(item));
+            let item = json_numbers::restore(&canonical_json(item));
             Failure::new(format!("an item to merge has no `{key}`: {item}"))
                 .hint("`key` is the dotted path of the field that identifies an item")
                 .into()

@@ -2,8 +2,9 @@
 //! generates a new one.
 
 use super::merge::{get_path, item_ids};
-use super::{Args, numbers, write_file};
+use super::{Args, declare_content, write_file};
 use formats::digest::content_hash;
+use formats::json_numbers;
 use host::Host;
 use protocol::outcome::{Failure, ModuleError};
 use serde::{Deserialize, Serialize};
@@ -86,7 +87,7 @@ pub(super) fn read_current(
 }
 
 /// Returns true if `file` is what the last merge wrote.
-pub(super) fn is_merged(args: &Args, host: &mut Host, file: &[u8]) -> Result<bool, ModuleError> {
+fn is_merged(args: &Args, host: &mut Host, file: &[u8]) -> Result<bool, ModuleError> {
     let record = host.files().read(&record_path(args))?;
     let record = record.and_then(|text| serde_json::from_slice::<MergeRecord>(&text).ok());
     Ok(record.is_some_and(|record| record.merged == content_hash(file)))
@@ -121,6 +122,9 @@ pub(super) fn prepare_merge(
         }
     }
     let Some(copy) = copy else { return Ok(()) };
+    // A prune would otherwise remove the copy, since only the first run writes it.
+    host.declare_path(&copy_path(args))?;
+    declare_content(args, host, &copy_path(args))?;
     if !is_written {
         // An unchanged genesis is no change, whatever the record says. Converging the record keeps
         // it in the ledger.
@@ -131,7 +135,7 @@ pub(super) fn prepare_merge(
     }
     let items = item_ids(merged, &args.merge, args.key.as_deref());
     if is_founding
-        && numbers::parse(&copy)
+        && json_numbers::parse(&copy)
             .is_ok_and(|own| !item_ids(&own, &args.merge, args.key.as_deref()).is_subset(&items))
     {
         host.warn(format!(
@@ -163,7 +167,8 @@ fn origin(args: &Args, host: &mut Host, copy: &[u8], file: &[u8]) -> Result<Orig
     }) {
         return Ok(Origin::SavedCopy);
     }
-    let (Ok(copy), Ok(file @ Json::Object(_))) = (numbers::parse(copy), numbers::parse(file))
+    let (Ok(copy), Ok(file @ Json::Object(_))) =
+        (json_numbers::parse(copy), json_numbers::parse(file))
     else {
         return Ok(Origin::SavedCopy);
     };

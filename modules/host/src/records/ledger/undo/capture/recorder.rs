@@ -7,7 +7,7 @@ use crate::records::ledger::encoding::to_path;
 use crate::records::ledger::secret_names::TaskSecrets;
 use crate::records::ledger::storage;
 use crate::records::ledger::undo::model::{
-    CONTENT_FIELD, ContentOrigin, CopySource, Fields, OVER_LIMIT_REASON, Record, State,
+    CONTENT_FIELD, ContentOrigin, CopySource, Fields, KeyEdit, OVER_LIMIT_REASON, Record, State,
     UnrecordedPath, field, fields,
 };
 use crate::records::ledger::undo::observe::{MAX_FILE_BYTES, Observation, ObserveOptions, observe};
@@ -70,6 +70,10 @@ pub(super) struct Capture {
     pub(super) sources: Vec<CopySource>,
     /// The paths of the data that will depend on the next file.
     pub(super) dependent_data: Vec<Resource>,
+    /// The keys in which the next file will differ.
+    pub(super) key_edit: Option<KeyEdit>,
+    /// True if a file that is too large for the undo data is kept by a link.
+    pub(super) keeps_large_predecessor: bool,
     /// The last file that the request has copied from, even in a dry run.
     pub(super) last_source: Option<PathBuf>,
     /// The manager of the units that the module works on; `None` for global units.
@@ -283,6 +287,16 @@ impl Recorder<'_> {
         let unsaved_reason = match (hash.filter(|_| is_first), content) {
             (None, _) => None,
             _ if is_secret && !has_key => Some(SECRET_REASON.to_owned()),
+            (Some(hash), content)
+                if self.capture.keeps_large_predecessor
+                    && !is_secret
+                    && content
+                        .as_ref()
+                        .is_none_or(|it| it.len() as u64 > self.writer.bytes_left()) =>
+            {
+                let kept = self.writer.keep_program(&to_path(&resource.id.name), hash);
+                kept.err().inspect(|why| self.capture.warn(why))
+            }
             (Some(_), None) => Some(format!(
                 "the previous content was unreadable or larger than {} MiB",
                 MAX_FILE_BYTES >> 20
@@ -368,6 +382,7 @@ impl Recorder<'_> {
             is_declared: self.capture.owns_files || is_short_text || self.writer.recording.is_undo,
             sources: std::mem::take(&mut self.capture.sources),
             dependent_data: std::mem::take(&mut self.capture.dependent_data),
+            key_edit: self.capture.key_edit.take(),
         })
     }
 

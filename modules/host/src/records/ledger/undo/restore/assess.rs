@@ -282,8 +282,8 @@ impl<'a> Assessor<'a, '_> {
                     require_no_dependent_data(changes)?;
                     let was_removed = !has_kind(&current, Kind::File);
                     let lost = LostContent { fingerprint: fingerprint(wanted), was_removed };
-                    let saved = self.restorer.saved_content(wanted, changes);
-                    let saved = saved.inspect_err(|_| item.lost = Some(lost))?;
+                    let saved = self.restorer.content_to_restore(wanted, changes);
+                    let (saved, _) = saved.inspect_err(|_| item.lost = Some(lost))?;
                     self.other_owners.check_overwrite(resource, &saved)?;
                     item.restores_secret = changes.is_secret;
                     item.keeps_revocation = self.restorer.request.context.keeps_revocations

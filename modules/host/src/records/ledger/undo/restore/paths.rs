@@ -4,11 +4,13 @@ use super::{Obstacle, RestoreResult, Restorer, require_fully_restored};
 use crate::files::metadata::xattrs::{self, ACCESS_ACL};
 use crate::files::private_text::{TextSource, is_private_mode};
 use crate::files::{ChattrFlags, Content, DesiredPath, Entry, FileKind, Mode, display_path};
+use crate::large_content::LargeContent;
 use crate::records::ledger::encoding::to_path;
 use crate::records::ledger::storage;
 use crate::records::ledger::undo::history::{ResourceHistory, RestoreTarget};
 use crate::records::ledger::undo::model::{CONTENT_FIELD, Fields, State, field};
 use crate::records::ledger::undo::resource::Resource;
+use crate::records::ledger::undo::store::programs::read_program;
 use crate::records::ledger::undo::versions::show_noted_versions;
 use crate::records::ledger::undo::xattr_fields;
 use crate::state_files::leftovers;
@@ -18,6 +20,7 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 /// The maximum number of entries to name when a directory is not empty.
 const MAX_NAMED_ENTRIES: usize = 3;
@@ -212,6 +215,21 @@ impl<'a> Restorer<'a> {
         Ok(())
     }
 
+    /// Returns a file's previous content, with its modification time if it was kept as a program.
+    pub(super) fn content_to_restore(
+        &self,
+        state: &Fields,
+        history: &ResourceHistory,
+    ) -> Result<(LargeContent, Option<SystemTime>), Obstacle> {
+        self.saved_content(state, history).map(|content| (content.into(), None)).or_else(
+            |obstacle| {
+                let program =
+                    read_program(&self.history.run_directories, field(state, CONTENT_FIELD));
+                program.map(|(content, modified)| (content, Some(modified))).ok_or(obstacle)
+            },
+        )
+    }
+
     fn restore_path(
         &mut self,
         path: &Path,
@@ -232,9 +250,12 @@ impl<'a> Restorer<'a> {
         let differs = |name: &str| {
             current.as_ref().is_none_or(|current| current.get(name) != wanted.get(name))
         };
+        let mut program_time = None;
         let entry = match field(wanted, "kind") {
             "file" if differs("kind") || differs(CONTENT_FIELD) => {
-                Some(Entry::File(Content::of(self.saved_content(wanted, history)?)))
+                let (content, modified) = self.content_to_restore(wanted, history)?;
+                program_time = modified;
+                Some(Entry::File(Content::of(content)))
             }
             "directory" => Some(Entry::Directory),
             "link" => Some(Entry::Link(to_path(field(wanted, "target")))),
@@ -288,6 +309,13 @@ impl<'a> Restorer<'a> {
             |metadata| metadata.restored = restored,
             |host| host.files().converge(path, &desired),
         )?;
+        // A file that is too large to hash is recognised by its size and its modification time.
+        if let Some(time) = program_time.filter(|_| self.host.is_live()) {
+            let result = std::fs::File::open(path).and_then(|file| file.set_modified(time));
+            result.map_err(|error| {
+                ModuleError::failed(format!("cannot set the time of {}: {error}", path.display()))
+            })?;
+        }
         let is_program = matches!(desired.mode, Some(Mode::Bits(mode)) if mode & 0o111 != 0);
         if is_program && matches!(desired.entry, Some(Entry::File(_))) {
             let current_hash = current.as_ref().map(|state| field(state, CONTENT_FIELD));

@@ -135,13 +135,13 @@ impl Restorer<'_> {
                         || unit.is_running()
                         || unit.enabled() == Some(true)
                         || should_run.unwrap_or(is_own);
-                    let is_unready = |check: Readiness| check.check().is_err();
+
                     unit.exists()
                         && is_in_use
                         && (!unit.is_running()
                             || unit.is_awaiting_restart()
                             || Readiness::noted(self.host, scope, name, &unit)
-                                .is_some_and(is_unready))
+                                .is_some_and(|check| check.check(self.host, &unit).is_err()))
                 }
                 _ => false,
             };

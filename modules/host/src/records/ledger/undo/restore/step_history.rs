@@ -57,7 +57,8 @@ pub(super) fn for_step(host: &mut Host, request: &StepRequest) -> Arc<History> {
         adjusted.resources.retain(|resource, _| !held.contains(resource));
         (last.adjusted, last.held) = (Arc::new(adjusted), held.clone());
     }
-    let history = Arc::clone(&last.adjusted);
+    let mut history = Arc::clone(&last.adjusted);
     host.memory.agent.set(last);
+    super::keys::rebase_key_edits(host, &mut history, &request.context.keys);
     history
 }

@@ -11,7 +11,10 @@ const TAG: &str = "\0number ";
 const TAG_AS_JSON: &str = "\"\\u0000number ";
 
 /// Parses JSON text.
-pub(super) fn parse(text: &[u8]) -> Result<Json, serde_json::Error> {
+///
+/// # Errors
+/// The text is not JSON.
+pub fn parse(text: &[u8]) -> Result<Json, serde_json::Error> {
     // Check the syntax first, so that errors name positions in the original text.
     serde_json::from_slice::<serde::de::IgnoredAny>(text)?;
     let mut tagged = Vec::with_capacity(text.len());
@@ -61,14 +64,14 @@ fn survives_parsing(number: &str) -> bool {
 }
 
 /// Restores the tagged numbers in serialised JSON.
-pub(super) fn restore(text: &str) -> String {
+pub fn restore(text: &str) -> String {
     let mut pieces = text.split(TAG_AS_JSON);
     let start = pieces.next().unwrap_or_default().to_string();
     pieces.fold(start, |text, piece| text + &piece.replacen('"', "", 1))
 }
 
 /// Converts a task's value to JSON.
-pub(super) fn from_value(value: &Value) -> Json {
+pub fn from_value(value: &Value) -> Json {
     match value.reveal() {
         Value::List(items) => items.iter().map(from_value).collect(),
         Value::Map(map) => {
@@ -82,7 +85,7 @@ pub(super) fn from_value(value: &Value) -> Json {
 }
 
 /// Converts JSON to a task's value. Integers stay exact, but a fraction becomes a float.
-pub(super) fn to_value(json: &Json) -> Value {
+pub fn to_value(json: &Json) -> Value {
     match json {
         Json::Array(items) => Value::list(items.iter().map(to_value)),
         Json::Object(map) => Value::map(map.iter().map(|(key, item)| (key, to_value(item)))),
@@ -94,6 +97,53 @@ pub(super) fn to_value(json: &Json) -> Value {
             })
             .unwrap_or_else(|| Value::from_json(scalar)),
     }
+}
+
+/// Serialises a document with this indentation per level.
+pub fn to_indented_text(json: &Json, indentation: &str) -> String {
+    let mut text = Vec::new();
+    let formatter = serde_json::ser::PrettyFormatter::with_indent(indentation.as_bytes());
+    let mut serializer = serde_json::Serializer::with_formatter(&mut text, formatter);
+    // Writing JSON values to memory cannot fail.
+    let _ = serde::Serialize::serialize(json, &mut serializer);
+    restore(&String::from_utf8_lossy(&text))
+}
+
+/// Returns the text of a number, or `None` for another value.
+pub fn number_text(json: &Json) -> Option<String> {
+    match json {
+        Json::Number(number) => Some(number.to_string()),
+        json => json.as_str()?.strip_prefix(TAG).map(str::to_owned),
+    }
+}
+
+/// Converts `new` to the type of the value that it replaces, if that loses nothing. Variables from the
+/// command line are strings, and programs often expect numbers as strings.
+///
+/// # Errors
+/// Returns a phrase such as "is a list, not a string".
+pub fn with_type_of(old: &Json, new: Json) -> Result<Json, String> {
+    let type_name = |json: &Json| match json {
+        Json::Null => "null",
+        Json::Bool(_) => "a boolean",
+        json if number_text(json).is_some() => "a number",
+        Json::Array(_) => "a list",
+        Json::Object(_) => "a dictionary",
+        _ => "a string",
+    };
+    if old.is_null() || type_name(old) == type_name(&new) {
+        return Ok(new);
+    }
+    let converted = match (number_text(&new), new.as_str()) {
+        // YAML has already dropped the zero of `1.10`, so a fraction must be quoted.
+        (Some(digits), _) => (!digits.contains(['.', 'e', 'E'])).then_some(Json::String(digits)),
+        (None, Some(text)) => parse(text.to_ascii_lowercase().as_bytes())
+            .ok()
+            .filter(|it| !it.is_array() && !it.is_object()),
+        (None, None) => None,
+    };
+    let converted = converted.filter(|converted| type_name(converted) == type_name(old));
+    converted.ok_or_else(|| format!("is {}, not {}", type_name(old), type_name(&new)))
 }
 
 #[cfg(test)]
@@ -113,5 +163,28 @@ mod tests {
     fn exact_numbers_keep_their_released_form() {
         assert_eq!(parse(b"[1.50, 1e3, 0.0]").unwrap().to_string(), "[1.5,1000.0,0.0]");
         assert!(parse(b"[0123456789012345678901234567890]").is_err());
+    }
+
+    #[test]
+    fn a_value_takes_the_type_of_the_one_that_it_replaces() {
+        let json = |text: &str| parse(text.as_bytes()).unwrap();
+        let big = "1000000000000000000000001";
+        for (old, new, expected) in [
+            ("\"1\"", big, format!("\"{big}\"")),
+            ("1", &format!("\"{big}\""), big.into()),
+            ("true", "\"False\"", "false".into()),
+            ("null", "[]", "[]".into()),
+        ] {
+            assert_eq!(with_type_of(&json(old), json(new)), Ok(json(&expected)));
+        }
+        for (old, new) in [
+            ("\"1\"", "1.1"),
+            ("\"on\"", "false"),
+            ("1", "\"one\""),
+            ("[]", "\"[]\""),
+            ("1", "null"),
+        ] {
+            assert!(with_type_of(&json(old), json(new)).is_err(), "{old} {new}");
+        }
     }
 }
