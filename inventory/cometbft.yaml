@@ -17,3 +17,8 @@ cometbft:
     cometbft-3:
       ansible_host: 203.0.113.13
       private_ip: 10.0.0.13
+
+# Any other host of the group above follows the chain without voting.
+cometbft_validators:
+  hosts:
+    cometbft-[0:3]:

@@ -5,7 +5,13 @@
   gather_facts: false
   vars: &vars
     home: /var/lib/cometbft
+    validators: "{{ 'cometbft_validators' if 'cometbft_validators' in groups else 'cometbft' }}"
+    must_vote: "{{ groups.cometbft_validators | default([]) }}"
+    # What each node has reported, or nothing if it is down.
+    nodes: "{{ dict(groups.cometbft | zip(identities.results | map(attribute='stdout', default='{}') | map('from_json'))) }}"
   tasks:
+    - name: Install the tools
+      package: {name: [curl, nftables]}
     - name: Create the user
       user: {name: cometbft, system: true, create_home: false}
     - name: Mount the data disk
@@ -13,42 +19,89 @@
       when: cometbft_disk is defined
     - name: Create the home directory
       file: {path: "{{ home }}", state: directory, owner: cometbft, mode: "0700"}
-    - name: Install the release
-      binary: {name: cometbft, url: "{{ cometbft_url }}", checksum: "{{ cometbft_checksum }}"}
+    - name: Install the check script
+      copy: {src: cometbft-node, dest: /usr/local/bin/cometbft-node, mode: "0755"}
+    - name: Look for a release
+      stat: {path: /usr/local/bin/cometbft, get_checksum: false}
+      register: installed
+    # A node that has a release gets the next one in its wave. Otherwise a reboot could start a bad one.
+    - name: Install the first release
+      binary: &release
+        name: cometbft
+        url: "{{ cometbft_url | default(omit) }}"
+        src: "{{ cometbft_src | default(omit) }}"
+        checksum: "{{ cometbft_checksum if cometbft_url is defined else cometbft_checksum | default(omit) }}"
+      when: not installed.stat.exists
     - name: Generate the keys
       command: {cmd: "/usr/local/bin/cometbft init --home {{ home }}", creates: "{{ home }}/config/genesis.json"}
       become_user: cometbft
-    - name: Restore a validator's key
-      copy: {dest: "{{ home }}/config/priv_validator_key.json", content: "{{ cometbft_restored_key }}", owner: cometbft, mode: "0600"}
-      when: cometbft_restored_key is defined
-      no_log: true
     - name: Agree on the genesis
-      genesis: {path: "{{ home }}/config/genesis.json", founders: cometbft, key: pub_key.value, set: {chain_id: "{{ cometbft_chain }}"}}
-    - name: Read the node's ID
-      command: /usr/local/bin/cometbft show-node-id --home {{ home }}
-      register: node_id
-      changed_when: false
-      check_mode: false
+      genesis:
+        path: "{{ home }}/config/genesis.json"
+        data: "{{ home }}/data/blockstore.db"
+        founders: "{{ validators }}"
+        key: pub_key.value
+        set: {chain_id: "{{ cometbft_chain }}"}
+    - name: Guard the keys
+      import_tasks: keys.yaml
     - name: Open the port for peers
-      firewall: {ports: [26656/tcp], sources: "{{ groups.cometbft | map('extract', hostvars, 'private_ip') | list }}"}
+      firewall: {ports: [26656/tcp], sources: "{{ groups.cometbft | map('extract', hostvars, 'private_ip') | sort }}"}
 
-- name: Run the nodes
-  hosts: cometbft
+- &run
+  name: Run the nodes
+  hosts: "{{ validators }}"
   become: true
   gather_facts: false
   serial: 1
   vars:
     <<: *vars
-    others: "{{ groups.cometbft | reject('eq', inventory_hostname) | map('extract', hostvars) | selectattr('node_id.stdout', 'defined') }}"
-    peers: "{% for node in others %}{{ node.node_id.stdout }}@{{ node.private_ip }}:26656{{ '' if loop.last else ',' }}{% endfor %}"
+    engine_optional: true
+    reports: "{{ groups[validators] | sort | map('extract', nodes) | selectattr('key', 'defined') }}"
+    # A validator that is down keeps the entry that the others have for it.
+    entries: "{{ (reports | map(attribute='known') + reports | map(attribute='own')) | combine }}"
+    addresses: "{{ groups[validators] | map('extract', hostvars, 'private_ip') | reject('eq', private_ip) | sort }}"
   tasks:
+    - name: Install the release
+      binary: *release
+    - name: Configure the node
+      config_keys:
+        path: "{{ home }}/config/config.toml"
+        set:
+          proxy_app: persistent_kvstore
+          p2p.pex: false
+          p2p.persistent_peers: "{{ addresses | select('in', entries) | map('extract', entries) | join(',') }}"
     - name: Run the node
       systemd_unit:
         name: cometbft
-        unit: {RequiresMountsFor: "{{ home }}"}
-        service:
-          User: cometbft
-          ExecStart: /usr/local/bin/cometbft start --home {{ home }} --proxy_app kvstore --p2p.persistent_peers={{ peers }}
-          Restart: on-failure
+        # Without its key, the program would make another and reset its signing state.
+        unit: {RequiresMountsFor: "{{ home }}", AssertFileNotEmpty: "{{ home }}/config/priv_validator_key.json"}
+        argv: [/usr/local/bin/cometbft, start, --home, "{{ home }}"]
+        service: {User: cometbft, Restart: on-failure, TimeoutStopSec: 30}
         install: {WantedBy: multi-user.target}
-        ready_url: http://127.0.0.1:26657/health
+        watch: ["{{ home }}/config/config.toml"]
+        ready_command: "/usr/local/bin/cometbft-node ready{{ ' validator' if inventory_hostname in must_vote else '' }}"
+
+- <<: *run
+  name: Run the other nodes
+  hosts: "cometbft:!{{ validators }}"
+
+- name: Check the chain
+  hosts: cometbft
+  gather_facts: false
+  run_once: true
+  tasks:
+    - name: Read the first block
+      uri: {url: "http://127.0.0.1:26657/block?height=1", use_proxy: false}
+      delegate_to: "{{ item }}"
+      loop: "{{ groups.cometbft }}"
+      register: blocks
+      ignore_unreachable: true
+      failed_when: false
+    - name: Check that all nodes have the same first block
+      assert:
+        that: hashes | unique | length <= 1
+        fail_msg: "The nodes run different chains: {{ dict(answers | map(attribute='item') | zip(hashes)) }}"
+        quiet: true
+      vars:
+        answers: "{{ blocks.results | selectattr('json.result', 'defined') }}"
+        hashes: "{{ answers | map(attribute='json.result.block_id.hash') }}"

@@ -22,6 +22,16 @@ pub fn repository_root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("/")).to_owned()
 }
 
+/// Returns the path of a program that `.ci/install` has built.
+///
+/// # Panics
+/// If it is missing.
+pub fn installed_path(name: &str) -> PathBuf {
+    let path = Path::new("/usr/local/lib/engine-tests").join(name);
+    assert!(path.is_file(), "{} is missing: run .ci/install", path.display());
+    path
+}
+
 /// Returns the path of a built program: in `$ENGINE_BIN_DIR` if that is set, otherwise in the
 /// directory of the Cargo profile that built the running test or tool.
 ///

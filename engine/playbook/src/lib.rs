@@ -232,6 +232,13 @@ pub struct Task {
 }
 
 impl Task {
+    /// Returns true if the task has a literal `changed_when: false`.
+    pub fn is_declared_unchanging(&self) -> bool {
+        self.changed_when
+            .as_ref()
+            .is_some_and(|node| matches!(node.data(), language::yaml::Data::Bool(false)))
+    }
+
     /// The variables that the task registers.
     pub fn registered_names(&self) -> impl Iterator<Item = &String> {
         self.register.iter().chain(self.projections.iter().map(|(name, _)| name))

@@ -66,3 +66,20 @@ fn ini_file_does_not_break_a_toml_file() {
     assert!(project.run(3, APPLY).contains("config_keys"));
     assert_eq!(text(&project, "c.toml"), FILES[0].1);
 }
+
+#[test]
+fn a_link_is_followed_and_a_rejected_file_is_not_installed() {
+    let task = |port: u32| {
+        format!(
+            "\n  - config_keys: {{path: @/link.toml, set: {{port: {port}}}, validate: 'grep -q 2 %s'}}"
+        )
+    };
+    for (port, code, expected) in [(2, 0, "port = 2\n"), (3, 3, "port = 1\n")] {
+        let project = site(&task(port));
+        project.write("out/c.toml", "port = 1\n");
+        std::os::unix::fs::symlink("c.toml", project.path("out/link.toml")).unwrap();
+        project.run(code, APPLY);
+        assert_eq!(text(&project, "c.toml"), expected);
+        assert!(project.path("out/link.toml").is_symlink());
+    }
+}

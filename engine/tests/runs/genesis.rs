@@ -4,7 +4,7 @@ use super::orphans::site;
 use crate::support::project::Project;
 
 const APPLY: &str = "apply --yes -i hosts site.yaml";
-const GENERATED: &str = r#"{"validators": ["mine"]}"#;
+const GENERATED: &str = r#"{"chain_id": "own", "validators": ["mine"]}"#;
 const WITH_DATA: &str = "
   - {genesis: {path: @/g, data: @/blocks, state: own}, register: part}
   - genesis: {path: @/g, data: @/blocks, parts: ['{{ part }}'], set: {chain_id: x}}";

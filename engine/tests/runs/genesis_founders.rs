@@ -139,7 +139,7 @@ fn a_running_chain_is_adopted_byte_for_byte() {
 fn hosts_that_have_lost_their_files_found_no_other_chain() {
     let project = Project::new(&[("site.yaml", SITE)]);
     set_hosts(&project, &["a"]);
-    deploy(&project, "");
+    deploy(&project, " -e key=lost");
     for name in ["a.json", "a.json.agreed", "a.json.own", "a.json.own.merged"] {
         std::fs::remove_file(project.path(name)).unwrap();
     }

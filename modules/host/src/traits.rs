@@ -15,6 +15,8 @@ pub struct ModuleTraits {
     pub keeps_large_predecessor: bool,
     /// It can stop, disable or mask the systemd unit in its argument `name`.
     pub controls_systemd_units: bool,
+    /// It can stop or replace a running container or process that is not a service of the init system.
+    pub controls_workloads: bool,
     /// It has no state to compare, so it needs no entry in the ledger.
     pub declares_nothing: bool,
     /// Its `diff` is always a list, because it shows content and attributes separately. Otherwise,
@@ -132,6 +134,7 @@ impl ModuleTraits {
         consults_earlier_tasks: false,
         keeps_large_predecessor: false,
         controls_systemd_units: false,
+        controls_workloads: false,
         declares_nothing: false,
         diff_is_list: false,
         downloads_content: false,

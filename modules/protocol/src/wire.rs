@@ -4,6 +4,7 @@
 //! They are sent as [`frames`] over the agent's stdin and stdout. File content is referenced by its
 //! digest and sent only on request.
 
+mod availability;
 pub mod bytes;
 mod codec;
 mod encoded;
@@ -16,6 +17,9 @@ mod response;
 
 use crate::change::Change;
 use crate::ledger::{Run, TaskOwner};
+pub use availability::{
+    Availability, Coverage, DeclaredCheck, Survey, SurveyAnswer, SurveyedUnit, WaveSettings,
+};
 pub use encoded::Encoded;
 pub use handlers::{HandlerOwner, HandlerQuery, Notification, Notifier, PendingHandler};
 pub use live_output::{LiveOutput, OutputLines};

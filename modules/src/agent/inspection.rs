@@ -8,7 +8,7 @@ use host::{Host, ModuleRun};
 use protocol::change::{Action, Change, Field};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use protocol::wire::{Inspection, Mode, Request, Response, Status};
+use protocol::wire::{Encoded, Inspection, Mode, Request, Response, Status};
 use std::time::Duration;
 
 pub(super) fn answer(
@@ -18,7 +18,7 @@ pub(super) fn answer(
     inspection: &Inspection,
     timeout: Option<Duration>,
 ) -> Response {
-    if matches!(inspection, Inspection::PresentChanges) {
+    if matches!(inspection, Inspection::PresentChanges | Inspection::Availability(_)) {
         return host.without_plan(|host| inspect(find, host, request, inspection, timeout));
     }
     inspect(find, host, request, inspection, timeout)
@@ -45,6 +45,7 @@ fn inspect(
     let is_about_present = matches!(inspection, Inspection::PresentChanges);
     let is_check_only = is_about_present || matches!(request.mode, Mode::Check { .. });
     host.begin_module_run(ModuleRun {
+        is_live: matches!(inspection, Inspection::Availability(survey) if survey.waits),
         is_check_only,
         environment: request.process.environment.clone(),
         python_candidates: request.process.python_candidates.clone(),
@@ -57,7 +58,7 @@ fn inspect(
     if is_check_only {
         host.clear_overlay();
     }
-    let mut read_only_result = None;
+    let (mut read_only_result, mut answer) = (None, None);
     let result = match inspection {
         Inspection::PresentChanges => {
             run_module(find, host, &request.module, &request.args).map(|outcome| {
@@ -68,6 +69,10 @@ fn inspect(
                 Outcome::new()
             })
         }
+        Inspection::Availability(survey) => host.survey_units(survey).map(|found| {
+            answer = Some(Encoded::new(&found));
+            Outcome::new()
+        }),
         Inspection::FindProgram(programs) => find_program(host, programs),
         Inspection::DryRun => {
             let plan = host.overlay().clone();
@@ -84,7 +89,7 @@ fn inspect(
         changes.extend(read_only_result.map(result_as_change));
         changes.iter_mut().flat_map(|change| &mut change.fields).for_each(keep_only_old_value);
     }
-    let response = Response { id: request.id, changes, warnings, ..Response::default() };
+    let response = Response { id: request.id, changes, warnings, answer, ..Response::default() };
     match result {
         Ok(Outcome { returns, .. }) => Response { status: Status::Done, returns, ..response },
         Err(ModuleError::Failed(failure)) => {

@@ -152,6 +152,7 @@ pub(super) fn process_messages(
                     request.process.session.as_deref().or(renewed.session.as_deref()),
                 );
                 announcement::begin_request(request.announces_change);
+                host.enter_wave(request.wave.clone());
                 let timeout = (request.process.timeout_seconds > 0)
                     .then(|| Duration::from_secs(request.process.timeout_seconds));
                 let _ = events.send(Event::Started(RunningStep {

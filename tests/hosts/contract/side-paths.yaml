@@ -55,6 +55,11 @@ inputs:
       - copy: {dest: /run/constant, content: x}
       - fetch: {src: /run/constant, dest: 'fetched/{{ value }}', flat: true}
     observe: ls fetched || true
+  genesis:
+    files: |
+      echo '{"chain_id": "approved"}' >published.json
+    tasks:
+      - genesis: {src: published.json, path: /srv/out/genesis.json, replace: true}
     reset: rm -rf fetched
   foreign:
     files: |

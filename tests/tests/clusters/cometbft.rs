@@ -1,149 +1,343 @@
-//! The CometBFT example lives through a chain's whole life, with saved plans.
-//!
-//! The nodes are Loom's stand-in, unless `ENGINE_TENDERMINT` is the absolute path of Tendermint 0.32.
+//! The CometBFT example on the real program: a chain's life through saved plans, and an operator's slips.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use serde_json::Value;
-use std::path::PathBuf;
+use std::cell::RefCell;
 use std::time::Duration;
-use tests::program::{binary_path, repository_root};
+use tests::program::installed_path;
 use tests::{Program, Run, System, poll_for};
 
-const CONFIG: &str = "/var/lib/cometbft/config";
+const KEY: &str = "/var/lib/cometbft/config/priv_validator_key.json";
+const VALIDATORS: [usize; 4] = [0, 1, 2, 3];
 const ALL: [usize; 5] = [0, 1, 2, 3, 4];
-const LOST: usize = 1;
-const SURVIVORS: [usize; 4] = [0, 2, 3, 4];
 
-struct Network(System);
+/// What the operator has written.
+struct Inventory {
+    nodes: Vec<usize>,
+    /// How many of the first hosts the optional group lists.
+    validators: usize,
+    release: &'static str,
+    restored_key: Option<(usize, String)>,
+}
+
+struct Network {
+    system: System,
+    inventory: RefCell<Inventory>,
+    first_block: String,
+}
 
 impl Network {
-    /// Puts the node program and the releases on a host.
-    fn publish(&self, index: usize) {
-        let program =
-            std::env::var_os("ENGINE_TENDERMINT").map_or(binary_path("loom"), PathBuf::from);
-        let root = self.0.hosts.root(index);
-        std::fs::copy(program, root.join("usr/bin/node-program")).unwrap();
-        for release in 1..=4 {
-            std::fs::write(root.join(format!("srv/cometbft-{release}")), release_text(release))
-                .unwrap();
+    /// Starts a chain with one transaction, and boots one spare host.
+    fn create(founders: usize, has_group: bool, release: &'static str) -> Network {
+        let validators = if has_group { founders } else { 0 };
+        let inventory =
+            Inventory { nodes: (0..founders).collect(), validators, release, restored_key: None };
+        let system = System::new("cometbft", founders + 1, &[]);
+        let mut network =
+            Network { system, inventory: inventory.into(), first_block: String::new() };
+        network.deploy(|_| ());
+        let result = network.rpc(0, "broadcast_tx_commit?tx=0x6b3d76").unwrap();
+        assert_eq!(result["tx_result"]["code"], 0, "{result}");
+        network.first_block = network.first_block_of(0).unwrap();
+        network
+    }
+
+    fn edit(&self, edit: impl FnOnce(&mut Inventory)) {
+        let (mut inventory, hosts) = (self.inventory.borrow_mut(), &self.system.hosts);
+        edit(&mut inventory);
+        let program = match inventory.release {
+            "crashing" => self.system.checkout.path("crashing"),
+            release => installed_path(&format!("cometbft-{release}")),
+        };
+        let mut text = self.system.sample_inventory_head().replace("    ansible_user: admin\n", "");
+        text += &format!(
+            "    cometbft_src: {}\n{}  hosts:\n",
+            program.display(),
+            hosts.connection_variables()
+        );
+        for &index in &inventory.nodes {
+            let address = hosts.address(index);
+            text += &format!(
+                "    cometbft-{index}:\n      ansible_host: {address}\n      private_ip: {address}\n"
+            );
+            if let Some((_, key)) =
+                inventory.restored_key.as_ref().filter(|(host, _)| *host == index)
+            {
+                text += &format!("      cometbft_restored_key: {}\n", Value::from(key.as_str()));
+            }
         }
+        if inventory.validators > 0 {
+            text += &format!(
+                "cometbft_validators:\n  hosts:\n    cometbft-[0:{}]:\n",
+                inventory.validators - 1
+            );
+        }
+        std::fs::write(self.system.checkout.path("inventory/cometbft.yaml"), text).unwrap();
     }
 
-    fn write_inventory(&self, count: usize, release: u8, lost_host_variables: &str) {
-        let digest = self.0.hosts.sh(0, &format!("sha256sum /srv/cometbft-{release} | cut -c -64"));
-        let head = self.0.sample_inventory_head().replace("    ansible_user: admin\n", "")
-            + &format!(
-                "    cometbft_url: file:///srv/cometbft-{release}\n    cometbft_checksum: sha256:{digest}"
-            )
-            + "    cometbft_disk: tmpfs\n    cometbft_fstype: tmpfs\n";
-        let own =
-            |index| if index == LOST { lost_host_variables.to_owned() } else { String::new() };
-        self.0.write_inventory(&head, count, own);
-    }
-
-    /// Saves a plan and applies it. Returns the plan.
+    /// Edits the inventory, and applies it through a saved plan.
     #[track_caller]
-    fn deploy(&self, code: i32) -> Run {
-        self.run_as_saved("plan", code)
+    fn deploy(&self, edit: impl FnOnce(&mut Inventory)) {
+        self.edit(edit);
+        self.run_as_saved("plan");
     }
 
-    /// Saves the plan of `command` and applies it. Returns the plan.
     #[track_caller]
-    fn run_as_saved(&self, command: &str, code: i32) -> Run {
-        let plan =
-            self.0.engine(&[command, "--out", "plan.json"], "site.yaml", &[]).expect_exit(code);
-        let checkout = &self.0.checkout;
+    fn run_as_saved(&self, command: &str) {
+        self.system.engine(&[command, "--out", "plan.json"], "site.yaml", &[]).expect_exit(0);
+        let checkout = &self.system.checkout;
         Program::engine(["apply", "--yes", "plan.json"], &checkout.home(), &checkout.root())
             .run()
-            .expect_exit(code);
-        plan
+            .expect_exit(0);
     }
 
-    fn status(&self, index: usize) -> Option<Value> {
-        let output = self.0.hosts.run(index, "curl -sS -m 5 http://127.0.0.1:26657/status");
+    fn apply(&self, args: &[&str]) -> Run {
+        self.system.engine(&["apply", "--yes"], "site.yaml", args)
+    }
+
+    /// Asserts that an apply fails with this message, and restarts none of these nodes.
+    #[track_caller]
+    fn expect_refusal(&self, args: &[&str], message: &str, nodes: &[usize]) {
+        let before = self.processes(nodes);
+        let run = self.apply(args);
+        assert!(
+            run.code != 0 && run.printed().contains(message),
+            "expected `{message}`:\n{}",
+            run.printed()
+        );
+        assert_eq!(self.processes(nodes), before);
+    }
+
+    /// Asserts that during the step, a validator stops only well after the previous one has started.
+    #[track_caller]
+    fn keeping_quorum(&self, step: impl FnOnce()) {
+        let began: u64 = self.sh(0, "date +%s").trim().parse().unwrap();
+        step();
+        let time = |index: usize, event: &str| {
+            let text = self.sh(
+                index,
+                &format!("systemctl show --timestamp=unix -P {event}Timestamp cometbft"),
+            );
+            text.trim().trim_start_matches('@').parse::<u64>().unwrap_or(0)
+        };
+        let mut downtimes = VALIDATORS
+            .map(|index| (time(index, "ActiveExit"), time(index, "ActiveEnter")))
+            .to_vec();
+        downtimes.retain(|(_, started)| *started > began);
+        downtimes.sort_unstable();
+        assert!(
+            !downtimes.is_empty() && downtimes.windows(2).all(|it| it[0].1 + 2 <= it[1].0),
+            "{downtimes:?}"
+        );
+    }
+
+    fn sh(&self, index: usize, line: &str) -> String {
+        self.system.hosts.sh(index, line)
+    }
+
+    fn processes(&self, nodes: &[usize]) -> Vec<String> {
+        nodes
+            .iter()
+            .map(|index| self.sh(*index, "systemctl show -P InvocationID cometbft"))
+            .collect()
+    }
+
+    fn rpc(&self, index: usize, path: &str) -> Option<Value> {
+        let output = self
+            .system
+            .hosts
+            .run(index, &format!("curl -fsS -m 15 'http://127.0.0.1:26657/{path}'"));
         Some(serde_json::from_slice::<Value>(&output.unwrap().stdout).ok()?["result"].take())
     }
 
-    fn height(&self, index: usize) -> Option<u64> {
-        self.status(index)?["sync_info"]["latest_block_height"].as_str()?.parse().ok()
+    fn first_block_of(&self, index: usize) -> Option<String> {
+        Some(self.rpc(index, "block?height=1")?["block_id"]["hash"].as_str()?.to_owned())
     }
 
-    /// Asserts that the nodes run `release` with `genesis`, and that each passes the highest block so far.
+    fn height(&self, index: usize) -> Option<u64> {
+        self.rpc(index, "status")?["sync_info"]["latest_block_height"].as_str()?.parse().ok()
+    }
+
+    fn votes(&self, index: usize) -> bool {
+        self.rpc(index, "status").unwrap()["validator_info"]["voting_power"] == "10"
+    }
+
+    /// Asserts that the nodes run `release`, and make blocks on the same chain, which has its transaction.
     #[track_caller]
-    fn expect_blocks(&self, step: &str, nodes: &[usize], release: u8, genesis: &str) {
-        let highest = nodes.iter().filter_map(|index| self.height(*index)).max().unwrap();
+    fn expect_chain(&self, nodes: &[usize], release: &str) {
+        let size = std::fs::metadata(installed_path(&format!("cometbft-{release}"))).unwrap().len();
+        let highest = nodes.iter().filter_map(|index| self.height(*index)).max().unwrap_or(0);
         for &index in nodes {
-            let sh = |line: &str| self.0.hosts.sh(index, line);
-            assert_eq!(sh(&format!("cat {CONFIG}/genesis.json")), genesis, "{step}: node {index}");
-            assert_eq!(sh("tail -n 1 /usr/local/bin/cometbft"), format!("# {release}\n"), "{step}");
             let is_higher = || self.height(index).filter(|height| *height > highest + 1);
-            let height = poll_for(Duration::from_secs(180), is_higher);
+            let height = poll_for(Duration::from_secs(120), is_higher);
             assert!(
                 height.is_some(),
-                "{step}: {index}\n{}",
-                sh("journalctl -u cometbft -n 30 -o cat")
+                "{index}:\n{}",
+                self.sh(index, "journalctl -u cometbft -n 30 -o cat")
+            );
+            let running =
+                self.sh(index, "stat -Lc %s /proc/$(systemctl show -P MainPID cometbft)/exe");
+            assert_eq!(running.trim(), size.to_string(), "node {index} runs another release");
+            assert_eq!(self.first_block_of(index).as_ref(), Some(&self.first_block));
+            assert_eq!(
+                self.rpc(index, "abci_query?data=0x6b").unwrap()["response"]["value"],
+                "dg=="
             );
         }
     }
-}
 
-fn release_text(release: u8) -> String {
-    let adapter = repository_root().join("tests/hosts/stand-ins/cometbft-on-loom");
-    format!("{}# {release}\n", std::fs::read_to_string(adapter).unwrap())
+    /// Wipes a validator's host, and returns its key.
+    fn lose(&self, index: usize) -> String {
+        let key = self.sh(index, &format!("cat {KEY}"));
+        self.system.hosts.replace(index).unwrap();
+        key
+    }
 }
 
 #[test]
 #[ignore = "needs test hosts"]
 fn the_example_survives_a_chains_life() {
-    let network = Network(System::new("cometbft", ALL.len(), &[]));
-    let System { hosts, .. } = &network.0;
-    ALL.into_iter().for_each(|index| network.publish(index));
-    network.write_inventory(4, 1, "");
-    network.deploy(0);
-    let genesis = hosts.sh(0, &format!("cat {CONFIG}/genesis.json"));
-    assert_eq!(genesis.matches("pub_key\"").count(), 4, "{genesis}");
-    network.expect_blocks("create", &ALL[..4], 1, &genesis);
-    network.0.plan(&[], 0);
+    let network = Network::create(4, true, "0.38");
+    network.expect_chain(&VALIDATORS, "0.38");
+    network.edit(|inventory| inventory.nodes.reverse());
+    network.system.plan(&[], 0);
 
-    network.write_inventory(5, 1, "");
-    let plan = network.deploy(0);
-    assert!(!plan.resources("cometbft-0").concat().contains("genesis"), "{}", plan.out);
-    network.expect_blocks("join", &ALL, 1, &genesis);
+    let before = network.processes(&VALIDATORS);
+    network.deploy(|inventory| inventory.nodes = ALL.to_vec());
+    assert_eq!(network.processes(&VALIDATORS), before);
+    network.expect_chain(&ALL, "0.38");
 
-    network.write_inventory(5, 2, "");
-    let plan = network.deploy(0);
-    assert!(plan.out.contains("restarted"), "{}", plan.out);
-    network.expect_blocks("upgrade", &ALL, 2, &genesis);
+    network.keeping_quorum(|| network.deploy(|inventory| inventory.release = "0.40"));
+    network.expect_chain(&ALL, "0.40");
+    network.keeping_quorum(|| network.run_as_saved("undo"));
+    network.expect_chain(&ALL, "0.38");
 
-    let key = hosts.sh(LOST, &format!("cat {CONFIG}/priv_validator_key.json"));
-    hosts.sh(LOST, "systemctl stop cometbft");
-    hosts.replace(LOST).unwrap();
-    network.write_inventory(5, 3, "      ansible_user: no-such-user\n");
-    network.deploy(4);
-    network.expect_blocks("upgrade without a validator", &SURVIVORS, 3, &genesis);
+    let restored_key = Some((1, network.lose(1)));
+    let restore = |inventory: &mut Inventory| {
+        (inventory.release, inventory.restored_key) = ("0.38", restored_key)
+    };
+    network.keeping_quorum(|| network.deploy(restore));
+    network.expect_chain(&ALL, "0.38");
+    assert!(network.votes(1));
+    network.system.plan(&[], 0);
+}
 
-    network.publish(LOST);
-    let restored = format!("      cometbft_restored_key: {}\n", Value::from(key));
-    network.write_inventory(5, 3, &restored);
-    network.deploy(0);
-    network.expect_blocks("restore", &ALL, 3, &genesis);
-    assert_ne!(network.status(LOST).unwrap()["validator_info"]["voting_power"], "0");
+#[test]
+#[ignore = "needs test hosts"]
+fn an_apply_repairs_a_chain() {
+    let network = Network::create(4, false, "0.40");
+    let drift = |code| network.system.engine(&["drift", "-b"], "", &[]).expect_exit(code).out;
+    drift(0);
 
-    network.write_inventory(5, 4, &restored);
-    network.deploy(0);
-    network.run_as_saved("undo", 0);
-    network.expect_blocks("undo", &ALL, 3, &genesis);
+    network.sh(1, "systemctl stop cometbft");
+    network.sh(2, "systemctl stop cometbft");
+    assert!(drift(2).contains("not ready"));
+    let survivors = network.processes(&[0, 3]);
+    network.deploy(|_| ());
+    assert_eq!(network.processes(&[0, 3]), survivors);
+    network.expect_chain(&VALIDATORS, "0.40");
 
-    // systemd takes a process that hangs for running.
-    let drift = || network.0.engine(&["drift", "-b"], "", &[]).expect_exit(2).out;
-    let before = drift();
-    hosts.sh(4, "systemctl kill --signal STOP cometbft");
-    let after = drift();
-    assert!(!before.contains("not ready") && after.contains("not ready"), "{before}{after}");
-    hosts.sh(4, "systemctl kill --signal CONT cometbft");
+    network.sh(3, "systemctl kill --signal STOP cometbft");
+    network.deploy(|_| ());
+    network.expect_chain(&VALIDATORS, "0.40");
 
-    let destroy = network.0.engine(&["destroy", "--yes"], "site.yaml", &[]);
-    assert!([0, 2].contains(&destroy.code), "{}{}", destroy.out, destroy.err);
-    assert!(ALL.iter().all(|index| network.status(*index).is_none()), "{}", destroy.err);
+    // No single restart brings the quorum back.
+    for index in VALIDATORS {
+        network.sh(index, "systemctl kill --signal STOP cometbft");
+    }
+    network.deploy(|_| ());
+    network.expect_chain(&VALIDATORS, "0.40");
+
+    network.system.engine(&["run", "-b", "-m", "reboot", "cometbft"], "", &[]).expect_exit(0);
+    network.expect_chain(&VALIDATORS, "0.40");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn slips_in_an_upgrade_do_not_halt_the_chain() {
+    let network = Network::create(4, false, "0.38");
+    network.expect_refusal(&["-e", "cometbft_chain=shop-2"], "chain_id", &VALIDATORS);
+    let checksum = format!("cometbft_checksum=sha256:{}", "0".repeat(64));
+    network.expect_refusal(&["-e", &checksum], "checksum", &VALIDATORS);
+    let disk = ["-e", "cometbft_disk=tmpfs", "-e", "cometbft_fstype=tmpfs"];
+    network.expect_refusal(&disk, "would hide the genesis", &VALIDATORS);
+
+    std::fs::write(network.system.checkout.path("crashing"), "#!/bin/sh\nexit 1\n").unwrap();
+    network.edit(|inventory| inventory.release = "crashing");
+    network.expect_refusal(&[], "cometbft.service", &[1, 2, 3]);
+    network.sh(1, "systemctl restart cometbft");
+    network.expect_chain(&[1, 2, 3], "0.38");
+
+    network.edit(|inventory| inventory.release = "0.40");
+    network.expect_refusal(
+        &["--limit", "cometbft-1"],
+        "while cometbft-0 is unavailable",
+        &[1, 2, 3],
+    );
+    network.apply(&["--limit", "cometbft-0"]).expect_exit(0);
+    network.keeping_quorum(|| drop(network.apply(&["--limit", "cometbft-1"]).expect_exit(0)));
+
+    network.system.hosts.unplug(0).unwrap();
+    network.expect_refusal(&["-T", "3"], "while cometbft-0 is unavailable", &[1, 2, 3]);
+    network.system.hosts.plug(0).unwrap();
+    network.expect_chain(&[0, 1], "0.40");
+
+    network.sh(3, "systemctl stop cometbft");
+    network.keeping_quorum(|| network.deploy(|_| ()));
+    network.expect_chain(&VALIDATORS, "0.40");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn slips_with_keys_lose_no_key_and_sign_nothing_twice() {
+    let network = Network::create(4, false, "0.40");
+    let keys = || VALIDATORS.map(|index| network.sh(index, &format!("cat {KEY}")));
+    let before = keys();
+    let for_all = serde_json::json!({"cometbft_restored_key": before[1]}).to_string();
+    network.expect_refusal(&["-e", &for_all], "Another node has the key", &VALIDATORS);
+
+    // The validator's former host has left the inventory, but still runs.
+    network
+        .edit(|it| (it.nodes, it.restored_key) = (vec![0, 2, 3, 4], Some((4, before[1].clone()))));
+    network.apply(&["--limit", "cometbft-4"]).expect_exit(3);
+    assert_ne!(network.sh(4, &format!("cat {KEY}")), before[1]);
+    network.edit(|it| (it.nodes, it.restored_key) = (ALL.to_vec(), Some((4, before[1].clone()))));
+    network.expect_refusal(&[], "Another node has the key", &VALIDATORS);
+    assert_eq!(keys(), before);
+
+    // The key is set one apply late.
+    network.lose(1);
+    let others = network.processes(&[0, 2, 3]);
+    network.deploy(|it| (it.nodes, it.restored_key) = (VALIDATORS.to_vec(), None));
+    assert_eq!(network.processes(&[0, 2, 3]), others);
+    let height = network.height(0).unwrap();
+    network.deploy(|inventory| inventory.restored_key = Some((1, before[1].clone())));
+    assert!(network.votes(1));
+    assert_eq!(network.sh(1, &format!("ls {KEY}.* | wc -l")).trim(), "1");
+
+    network.system.engine(&["undo", "--yes"], "site.yaml", &[]);
+    let json = |text: &str| serde_json::from_str::<Value>(text).unwrap();
+    assert_eq!(json(&keys()[1]), json(&before[1]));
+    let state = json(&network.sh(1, "cat /var/lib/cometbft/data/priv_validator_state.json"));
+    assert!(state["height"].as_str().unwrap().parse::<u64>().unwrap() > height);
+
+    network.sh(0, &format!("mv {KEY} /root; ! systemctl restart cometbft; test ! -e {KEY}"));
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_single_validator_is_upgraded_and_an_isolated_node_fails() {
+    let network = Network::create(1, true, "0.38");
+    network.deploy(|inventory| inventory.release = "0.40");
+    network.expect_chain(&[0], "0.40");
+
+    network.sh(1, "iptables -A OUTPUT -p tcp --dport 26656 -j DROP");
+    network.edit(|inventory| inventory.nodes = vec![0, 1]);
+    network.expect_refusal(&[], "does not follow the chain", &[0]);
+
+    let destroy = network.system.engine(&["destroy", "--yes"], "site.yaml", &[]);
+    assert!([0, 2].contains(&destroy.code), "{}", destroy.printed());
+    assert_eq!(network.height(0), None);
+    network.sh(0, &format!("test -s {KEY}"));
 }

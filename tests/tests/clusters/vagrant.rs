@@ -187,14 +187,9 @@ fn cometbft_is_tried() {
     let (output, code) = workstation.try_sh("vagrant/try cometbft");
     assert!(code == 1 && output.contains("cometbft_url is not set"), "{code}: {output}");
 
-    // The machines cannot download a release, so their image has the stand-in.
-    let context = workstation.hosts.root(0).join("root/project/vagrant/docker");
-    let adapter = repository_root().join("tests/hosts/stand-ins/cometbft-on-loom");
-    std::fs::copy(adapter, context.join("release")).unwrap();
-    std::fs::copy(binary_path("loom"), context.join("node-program")).unwrap();
-    workstation.sh("echo 'COPY release node-program /usr/bin/' >>vagrant/docker/Dockerfile");
-    workstation.sh("NODES=2 vagrant/try cometbft -e cometbft_url=file:///usr/bin/release \
-         -e cometbft_checksum=sha256:$(sha256sum vagrant/docker/release | cut -c -64)");
+    let program = workstation.hosts.root(0).join("root/cometbft");
+    std::fs::copy(tests::program::installed_path("cometbft-0.40"), program).unwrap();
+    workstation.sh("NODES=2 vagrant/try cometbft -e cometbft_src=/root/cometbft");
 }
 
 #[test]

@@ -309,6 +309,7 @@ fn a_restriction_holds_without_a_firewall() {
 
     site.converge("site", &task("sources: [PEER]"));
     site.assert_open_to(&["peer"]);
+    assert!(!site.run("plan --prune -i hosts.yaml site.yaml", 0).contains("is kept"));
     site.hosts.sh(0, &format!("bash -c '</dev/tcp/127.0.0.1/{PORT}'; nft flush ruleset"));
     assert_contains(&site.run("drift -i hosts.yaml", 2), "not in force");
     site.converge("site", &task("sources: [PEER]"));

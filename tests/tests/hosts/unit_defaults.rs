@@ -10,6 +10,13 @@ fn expect_refusal(fixture: &HostFixture, command: &[&str], tasks: &str, message:
     assert!(output.contains(message), "expected `{message}`:\n{output}");
 }
 
+#[track_caller]
+fn expect_drift(fixture: &HostFixture) {
+    tests::Program::engine(["drift", "-i", "hosts.yaml"], fixture.path(), fixture.path())
+        .run()
+        .expect_exit(2);
+}
+
 fn main_process(fixture: &HostFixture) -> String {
     fixture.sh("systemctl show -P MainPID app")
 }
@@ -31,9 +38,13 @@ fn a_service_starts_at_boot_and_a_job_is_left_to_its_timer() {
     // A host that an earlier release has set up lacks only the link.
     let before = main_process(&fixture);
     fixture.sh("rm /etc/systemd/system/multi-user.target.wants/app.service");
-    fixture.engine(&["drift"], tasks).expect_exit(2);
+    expect_drift(&fixture);
     fixture.converge(tasks);
     assert_eq!(main_process(&fixture), before);
+
+    fixture.converge(&tasks.replace("name: app,", "name: app, state: stopped,"));
+    assert_eq!(fixture.sh(at_boot), "purge.timer");
+    fixture.converge(tasks);
 
     fixture.engine(&["destroy", "--yes"], tasks).expect_exit(0);
     assert_eq!(fixture.sh("find /etc/systemd/system -name 'app.*' -o -name 'purge.*'"), "");
@@ -119,14 +130,14 @@ fn readiness_belongs_to_the_unit() {
     fixture.engine(&["plan"], &unit("touch planned")).expect_exit(0);
     fixture.sh("test ! -e /srv/app/planned; rm /srv/app/ready");
     let before = main_process(&fixture);
-    fixture.engine(&["drift"], &tasks).expect_exit(2);
+    expect_drift(&fixture);
     fixture.converge(&tasks);
     assert_ne!(main_process(&fixture), before);
 
     fixture.sh("touch /srv/app/broken");
     let restart = tasks.clone() + "- service: {name: app, state: restarted}\n";
     expect_refusal(&fixture, &APPLY, &restart, "is not ready after");
-    fixture.engine(&["drift"], &tasks).expect_exit(2);
+    expect_drift(&fixture);
 
     // It has not passed since that start, so it may still be starting.
     let before = main_process(&fixture);
@@ -176,5 +187,21 @@ fn no_mount_hides_a_genesis_or_the_directory_of_a_running_service() {
     fixture.sh("cp -a /srv/chain/. /var/disk");
     fixture.converge(
         "- mount: {path: /srv/chain, src: /var/disk, fstype: none, opts: bind, state: mounted}\n",
+    );
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn the_user_of_a_node_edits_its_own_settings() {
+    let fixture = HostFixture::new(&[]);
+    fixture.sh(
+        "useradd -m node; runuser -u node -- sh -c 'umask 077; echo port = 1 >/home/node/c.toml'",
+    );
+    let tasks =
+        "- {config_keys: {path: ~/c.toml, set: {port: 2}}, become: true, become_user: node}\n";
+    fixture.converge(tasks);
+    assert_eq!(
+        fixture.sh("cd /home/node; stat -c '%U %a' c.toml; cat c.toml"),
+        "node 600\nport = 2"
     );
 }

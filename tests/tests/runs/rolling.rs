@@ -1,4 +1,4 @@
-//! Resuming and undoing a rolling update of the etcd cluster from the manual's guide.
+//! Applying, resuming and undoing a rolling update of the etcd cluster from the manual's guide.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -6,6 +6,34 @@ use tests::program::repository_root;
 use tests::{Hosts, Program, poll_until};
 
 const MEMBERS: [usize; 3] = [0, 1, 2];
+
+/// The guide's cluster with only Ansible's modules, which leaves the checks to the playbook.
+const PLAIN_PLAYBOOK: &str = r#"
+- hosts: etcd
+  become: true
+  serial: "{{ wave | default(1) }}"
+  tasks:
+    - name: Check the other members
+      uri: {url: "http://{{ hostvars[item].private_ip }}:2379/health"}
+      loop: "{{ groups.etcd | difference(ansible_play_batch) }}"
+    - name: Configure the member
+      template: {src: etcd.j2, dest: /etc/default/etcd, mode: "0644"}
+      notify: Restart etcd
+    - name: Install etcd
+      apt: {name: etcd-server}
+    - name: Start etcd
+      service: {name: etcd, state: started, enabled: true}
+    - meta: flush_handlers
+    - name: Wait for a quorum
+      uri: {url: "http://{{ private_ip }}:2379/health"}
+      register: health
+      until: health.status == 200
+      retries: 30
+      delay: 2
+  handlers:
+    - name: Restart etcd
+      service: {name: etcd, state: restarted}
+"#;
 
 struct Cluster {
     hosts: Hosts,
@@ -21,6 +49,10 @@ fn guide_file(name: &str) -> String {
 
 impl Cluster {
     fn start() -> Cluster {
+        Cluster::start_with(PLAIN_PLAYBOOK, "apply -e wave=100%")
+    }
+
+    fn start_with(playbook: &str, command: &str) -> Cluster {
         let hosts = Hosts::for_test(MEMBERS.len(), &["etcd-server"]);
         for member in MEMBERS {
             hosts.sh(member, "systemctl stop etcd; rm -rf /var/lib/etcd/*");
@@ -30,8 +62,8 @@ impl Cluster {
         let lines = MEMBERS.map(|n| format!("node-{n} private_ip={}\n", cluster.hosts.address(n)));
         cluster.write("etcd.ini", &format!("[etcd]\n{}", lines.concat()));
         cluster.write("etcd.j2", &guide_file("templates/etcd.j2"));
-        cluster.write("site.yaml", &guide_file("site.yaml"));
-        cluster.run(0, "apply -e wave=100%");
+        cluster.write("site.yaml", playbook);
+        cluster.run(0, command);
         cluster
     }
 
@@ -258,4 +290,89 @@ fn a_check_guards_a_resumed_reboot_but_not_the_tasks_after_it() {
     cluster.hosts.sh(0, "touch /run/old-boot");
     let output = cluster.run(0, "apply -e stage=2 --resume");
     assert!(output.contains("`Check` is not repeated") && !has_rebooted(), "{output}");
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn the_guides_cluster_takes_writes_throughout_an_update_with_a_stopped_member() {
+    let cluster = Cluster::start_with(&guide_file("site.yaml"), "apply");
+    cluster.hosts.sh(2, "systemctl stop etcd");
+    cluster.run(0, "apply --limit node-0");
+    let output = cluster.run(3, "apply -e log_level=warn --limit node-0");
+    assert!(output.contains("while node-2 is unavailable"), "{output}");
+    assert_eq!(cluster.hosts.sh(0, "grep -c warn /etc/default/etcd; true").trim(), "0");
+
+    // A client repeats a write on any member, as it must during an election.
+    let urls = MEMBERS
+        .map(|member| format!("http://{}:2379/v3/kv/put", cluster.hosts.address(member)))
+        .join(" ");
+    let write = format!(
+        r#"for url in {urls} {urls}; do curl -fsm 3 $url -d '{{"key":"aw==","value":"dg=="}}' && exit; done; exit 1"#
+    );
+    let cluster = &cluster;
+    std::thread::scope(|scope| {
+        let apply = || drop(cluster.run(0, "apply -e log_level=warn"));
+        let update = scope.spawn(move || cluster.hosts.min_listening_during(3, 2379, apply).0);
+        while !update.is_finished() {
+            cluster.hosts.sh(0, &write);
+        }
+        assert!(update.join().unwrap() >= 2);
+    });
+    assert_eq!(cluster.log_levels(), ["warn"; 3]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn an_undo_and_an_exempt_member_follow_the_rule_for_waves() {
+    // The command keeps the members from starting together, so they are awaited together.
+    let playbook = guide_file("site.yaml") + "    - command: touch /srv/seen creates=/srv/seen\n";
+    let cluster = Cluster::start_with(&playbook, "apply");
+    cluster.run(0, "apply -e log_level=warn --limit node-0,node-1");
+    cluster.hosts.sh(2, "systemctl stop etcd");
+    let output = cluster.run(3, "undo --limit node-0,node-1");
+    assert!(output.contains("while node-2 is unavailable"), "{output}");
+    cluster.start_member(2);
+    let (listening, _) =
+        cluster.hosts.min_listening_during(3, 2379, || drop(cluster.run(0, "undo")));
+    assert!(listening >= 2, "only {listening} members were listening");
+    assert_eq!(cluster.log_levels(), ["info"; 3]);
+
+    cluster.hosts.sh(2, "systemctl stop etcd");
+    cluster.run(1, "apply -e log_level=warn --limit node-0 -e engine_out_of_service=node-3");
+    cluster.run(0, "apply -e log_level=warn --limit node-0 -e engine_out_of_service=node-2");
+    assert_eq!(cluster.log_levels(), ["warn", "info", ""]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn no_path_changes_the_last_healthy_member() {
+    let playbook = "
+- hosts: etcd
+  become: true
+  tasks:
+    - copy: {dest: /srv/app.conf, content: '{{ level | default(1) }}'}
+- hosts: etcd
+  become: true
+  serial: 1
+  tasks:
+    - copy: {dest: /srv/extra, content: x}
+    - systemd_unit: {name: app, argv: [tail, -f, /srv/app.conf], ready_command: 'test ! -e /run/sick', ready_timeout: 1}
+      no_log: true
+";
+    let cluster = Cluster::start_with(playbook, "apply");
+    let state = || cluster.hosts.sh(0, "systemctl show -P MainPID app; ls /srv");
+    let before = state();
+    // The check is secret, so no host has recorded it.
+    cluster.hosts.sh(2, "touch /run/sick");
+    cluster.run(3, "apply -e level=2 --limit node-0");
+    assert_eq!(state(), before);
+
+    cluster.hosts.sh(2, "rm /run/sick");
+    cluster.run(0, "apply");
+    let before = state();
+    cluster.hosts.sh(2, "systemctl stop app");
+    cluster
+        .write("site.yaml", &playbook.replace("    - copy: {dest: /srv/extra, content: x}\n", ""));
+    assert!(cluster.run(3, "apply --prune --limit node-0").contains("while node-2 is unavailable"));
+    assert_eq!(state(), before);
 }

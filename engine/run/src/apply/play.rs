@@ -1,5 +1,6 @@
 //! Runs one play: selects its hosts, splits them into batches, and walks the graph of each batch.
 
+mod checked_units;
 mod description;
 pub(crate) mod handlers;
 pub(crate) mod hosts;
@@ -9,10 +10,12 @@ mod possible_hosts;
 pub(crate) mod prune_points;
 pub(crate) mod steps;
 mod strategy;
+mod waves;
 
 use crate::apply::context::missing_handlers;
 use crate::apply::module::rules::needs_plan;
 use crate::apply::offline;
+use crate::apply::run::availability::GroupWave;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::apply::run::batch::handler_table::HandlerTable;
@@ -21,15 +24,16 @@ use crate::apply::run::notifiers::{PlayOutline, UpcomingPlay};
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::pruning::StartedPlay;
 use crate::apply::run::{PlayListing, PlayOccurrence, Run, play_variables};
+use crate::graph::compile::Expansion;
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
 use crate::graph::scheduler::{walk, walk_in_chains};
 use crate::graph::{Context, Step, StepKind, dag};
 use crate::vars::{HostScope, PlayInstance};
+use checked_units::PlayUnits;
 use futures::FutureExt;
 use hosts::{
     check_pattern_matches, no_hosts_warning, render_host_pattern, select_hosts, sort_hosts,
-    split_into_batches,
 };
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Result};
@@ -47,6 +51,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use steps::visit;
 use tokio::task::JoinSet;
+use waves::{Batches, NextBatch};
 
 /// A play with its hosts.
 struct SelectedPlay {
@@ -96,7 +101,7 @@ pub(crate) fn build_graph(
     hosts.iter().try_for_each(|host| run.fleet.check_variable_files(host))?;
     let instance =
         instantiate_play(run, occurrence, dir, name.clone(), vars, hosts.clone(), hosts)?;
-    let (batch, steps) = compile(run, occurrence, instance, Vec::new(), &scope)?;
+    let (batch, steps) = compile_batch(run, occurrence, instance, Default::default(), &scope)?;
     let may_change =
         |step: &Arc<Step>| step.is_include() || step.task().is_some() && needs_plan(step.module());
     run.warn_about_unknown_kinds();
@@ -131,7 +136,7 @@ pub(crate) fn listing(
     hosts::warn_about_unmatched_parts(run, &pattern, &occurrence.play.hosts);
     let instance =
         instantiate_play(run, occurrence, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
-    let (_, steps) = compile(run, occurrence, instance, Vec::new(), &scope)?;
+    let (_, steps) = compile_batch(run, occurrence, instance, Default::default(), &scope)?;
     let outer_keywords = occurrence
         .imports
         .iter()
@@ -160,7 +165,7 @@ pub(crate) fn prepare_without_running(
 ) -> Result<(Arc<PlayInstance>, Steps), Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, occurrence, dir)?;
     let instance = instantiate_play(run, occurrence, dir, name, vars, hosts.clone(), hosts)?;
-    let (_, steps) = compile(run, occurrence, instance.clone(), Vec::new(), &scope)?;
+    let (_, steps) = compile_batch(run, occurrence, instance.clone(), Default::default(), &scope)?;
     Ok((instance, steps))
 }
 
@@ -173,7 +178,7 @@ pub(crate) fn prepare_for_former_host(
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, occurrence, dir)?;
     let instance =
         instantiate_play(run, occurrence, dir, name, vars, hosts, vec![host.to_owned()])?;
-    let (batch, steps) = compile(run, occurrence, instance, Vec::new(), &scope)?;
+    let (batch, steps) = compile_batch(run, occurrence, instance, Default::default(), &scope)?;
     batch.has_former_host.store(true, Ordering::Relaxed);
     let flush = steps.into_iter().rfind(|step| matches!(step.kind, StepKind::Flush(None)));
     lock(&run.pruning.finished_batches).extend(flush.map(|flush| (batch, flush)));
@@ -255,12 +260,15 @@ async fn run_selected(
         .filter(|host| is_active(host))
         .try_for_each(|host| run.fleet.check_variable_files(host))?;
     // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
-    let batches = split_into_batches(run, occurrence.play.serial.as_ref(), &hosts, &scope)?;
-    let (batch_count, max_failed_percent) =
-        (batches.len(), max_fail_percentage(run, occurrence, &scope)?);
-    run.replayed_checks.begin_play(occurrence.play.serial.is_some());
-    let mut batches = batches.into_iter().enumerate();
-    while let Some((number, batch_hosts)) = batches.next() {
+    let serial = occurrence.play.serial.as_ref();
+    let mut batches = match find_checked_units(run, occurrence, dir, (&name, &vars), &hosts) {
+        Some(units) => Batches::surveyed(run, &units, (&pattern, &hosts), serial, &scope)?,
+        None => Batches::fixed(run, serial, &hosts, &scope)?,
+    };
+    let max_failed_percent = max_fail_percentage(run, occurrence, &scope)?;
+    run.replayed_checks.begin_play(serial.is_some());
+    while let Some(next) = batches.next(run).await {
+        let NextBatch { hosts: batch_hosts, number, count: batch_count, group_wave } = next;
         let size = batch_hosts.len();
         if !run.is_stopped() {
             Box::pin(run.recheck_batch(occurrence.number, &batch_hosts)).await;
@@ -277,8 +285,7 @@ async fn run_selected(
         };
         if ends_update(0) && !run.is_stopped() {
             run.warn(Diagnostic::input(format!(
-                "the run stops at wave {} of `{name}`: a host that no longer matches the plan may be out of service",
-                number + 1
+                "the run stops at wave {number} of `{name}`: a host that no longer matches the plan may be out of service"
             )));
             run.stop_after_failures();
         }
@@ -297,8 +304,9 @@ async fn run_selected(
             hosts.clone(),
             batch_hosts,
         )?;
-        let (batch, steps) = compile(run, occurrence, instance, failed_earlier, &scope)?;
-        if is_partial && number == 0 {
+        let (batch, steps) =
+            compile_batch(run, occurrence, instance, (failed_earlier, group_wave), &scope)?;
+        if is_partial && number == 1 {
             run.records.partial_plays.record(&name, &hosts, Some(steps.clone()));
         }
         run.observer.prepare_play(&|| description::describe(run, &*scope));
@@ -312,7 +320,7 @@ async fn run_selected(
                 .get("check_mode")
                 .map_or(!run.mode.is_apply(), |node| run.is_known_true(node, &scope)),
             wave: (batch_count > 1).then_some(SerialBatch {
-                number: number + 1,
+                number,
                 of: batch_count,
                 most_failed: max_failed_percent,
             }),
@@ -325,10 +333,9 @@ async fn run_selected(
             run.stop_after_failures();
         }
         if has_play_ended {
-            for host in batches.flat_map(|(_, hosts)| hosts) {
+            for host in batches.take_remaining() {
                 steps.iter().for_each(|step| run.record_unreached_as_skipped(&host, step));
             }
-            break;
         }
     }
     Ok(())
@@ -458,15 +465,31 @@ pub(crate) async fn run_handlers(
 /// The steps of a batch, in order.
 type Steps = Vec<Arc<Step>>;
 
-/// Creates a play's batch and the steps that its hosts run.
-fn compile(
-    run: &Arc<Run>,
+/// Returns the checked units of a play with `serial`, unless the run works without its hosts.
+fn find_checked_units(
+    run: &Run,
     occurrence: &PlayOccurrence,
-    instance: Arc<PlayInstance>,
-    failed_earlier: Vec<String>,
-    scope: &Arc<dyn Scope>,
-) -> Result<(Arc<Batch>, Steps), Vec<Diagnostic>> {
-    let play = &occurrence.play;
+    dir: &Path,
+    (name, vars): (&str, &Vars),
+    hosts: &[String],
+) -> Option<PlayUnits> {
+    let is_offline = run.is_tolerant() || language::confinement::is_active();
+    if occurrence.play.serial.is_none() || is_offline || run.is_stopped() {
+        return None;
+    }
+    // The first batch reports these errors.
+    let (name, vars) = (name.to_owned(), vars.clone());
+    let instance =
+        instantiate_play(run, occurrence, dir, name, vars, hosts.to_vec(), hosts.to_vec()).ok()?;
+    let expansion = expand(run, occurrence, &instance).ok()?;
+    PlayUnits::find(run, instance, expansion, &hosts[0])
+}
+
+fn expand(
+    run: &Run,
+    occurrence: &PlayOccurrence,
+    instance: &Arc<PlayInstance>,
+) -> Result<Expansion> {
     let mut base = Context {
         dirs: vec![instance.dir.clone()],
         trail: occurrence.number.to_string().into(),
@@ -478,7 +501,19 @@ fn compile(
             base.tags.extend(tag.split(',').map(|t| t.trim().to_string()));
         }
     }
-    let expansion = run.compiler.compile_play(&run.fleet, &instance, &base)?;
+    run.compiler.compile_play(&run.fleet, instance, &base)
+}
+
+/// Creates a play's batch and the steps that its hosts run.
+fn compile_batch(
+    run: &Arc<Run>,
+    occurrence: &PlayOccurrence,
+    instance: Arc<PlayInstance>,
+    (failed_earlier, group_wave): (Vec<String>, Option<GroupWave>),
+    scope: &Arc<dyn Scope>,
+) -> Result<(Arc<Batch>, Steps), Vec<Diagnostic>> {
+    let play = &occurrence.play;
+    let expansion = expand(run, occurrence, &instance)?;
     if !expansion.problems.is_empty() {
         return Err(expansion.problems);
     }
@@ -507,6 +542,7 @@ fn compile(
         has_former_host: AtomicBool::new(false),
         play_number: occurrence.number,
         failed_earlier,
+        group_wave,
         inherited_handlers: Mutex::default(),
         outline: Mutex::new(PlayOutline::new(&expansion.steps)),
         include_requests: Mutex::default(),

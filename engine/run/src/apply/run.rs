@@ -3,6 +3,7 @@
 pub(crate) mod access;
 pub(crate) mod allowed_hosts;
 pub(crate) mod argument_roles;
+pub(crate) mod availability;
 pub(crate) mod batch;
 pub(crate) mod confirmation;
 pub(crate) mod connection_options;

@@ -10,6 +10,7 @@ mod health_checks;
 pub(crate) mod include;
 mod irreversible;
 pub(crate) mod loops;
+pub(crate) mod own_tasks;
 pub(crate) mod retries;
 mod skipped;
 pub(crate) mod statistics;

@@ -68,6 +68,8 @@ pub struct Handler {
 pub struct Expansion {
     /// Steps in order.
     pub steps: Vec<Arc<Step>>,
+    /// The tasks that tags have left out. They have no ID or path.
+    pub unselected: Vec<Arc<Step>>,
     /// Role handlers, which are not numbered yet.
     pub handlers: Vec<(Item, Context)>,
     /// Errors found during the expansion.

@@ -11,12 +11,13 @@ use protocol::value::Value;
 use protocol::wildcard::matches;
 
 /// The variables that `engine` itself reads.
-const VARIABLES: [&str; 7] = [
+const VARIABLES: [&str; 8] = [
     PROTECT,
     REQUIRE_PLAN,
     "engine_allow_lockout",
     "engine_host_aliases",
     "engine_inventory_aliases",
+    "engine_out_of_service",
     "engine_site",
     playbook::OPTIONAL_PLAY_VARIABLE,
 ];

@@ -33,6 +33,7 @@ const CONNECTION_VARIABLES: &[&str] = &[
     "engine_allow_lockout",
     "engine_host_aliases",
     "engine_inventory_aliases",
+    "engine_out_of_service",
     "engine_site",
 ];
 

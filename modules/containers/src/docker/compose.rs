@@ -98,6 +98,7 @@ arguments! {
 
 module! {
     name: "docker_compose_v2", collection: "community.docker", aliases: [], effects: World,
+    traits: [controls_workloads],
     resources: |task| {
         task.resources(Kind::ComposeProject, "{project_name}")
             .or(task.resources(Kind::ComposeProject, "{project_src}"))

@@ -42,7 +42,7 @@ arguments! {
 
 module! {
     name: "docker_container_exec", collection: "community.docker", aliases: [], effects: World,
-    traits: [declares_nothing],
+    traits: [controls_workloads, declares_nothing],
     resources: |task| {
         task.resources(Kind::Command, "{command} in the container {container}")
             .or(task.resources(Kind::Command, "in the container {container}"))

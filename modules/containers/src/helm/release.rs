@@ -108,6 +108,7 @@ arguments! {
 
 module! {
     name: "helm", collection: "kubernetes.core", aliases: [], effects: World,
+    traits: [controls_workloads],
     resources: |task| {
         task.resources(Kind::HelmRelease, "{release_namespace}/{release_name}")
             .removed_if(task.is("release_state", &["absent"]))

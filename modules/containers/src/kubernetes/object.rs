@@ -133,7 +133,7 @@ arguments! {
 
 module! {
     name: "k8s", collection: "kubernetes.core", aliases: ["kubernetes"], effects: World,
-    traits: [action_arguments = &[("src", None), ("template", None)], reads_controller_files],
+    traits: [controls_workloads, action_arguments = &[("src", None), ("template", None)], reads_controller_files],
     resources: |task| {
         let objects = named_objects(task);
         // With several objects, a change to the definition does not show which of them it affects.

@@ -206,6 +206,7 @@ impl Arguments for Args {
 
 module! {
     name: "podman_pod", collection: "containers.podman", aliases: [], effects: World,
+    traits: [controls_workloads],
     resources: |task| {
         task.resources(Kind::PodmanPod, "{name}").recreated_if(task.flag("recreate"))
     },

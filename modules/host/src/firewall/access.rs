@@ -43,6 +43,8 @@ pub(super) struct FirewallRole {
     pub(super) is_active: bool,
     /// True if it enforces the task's restriction, also after a reboot if that is permanent.
     pub(super) is_enforced: bool,
+    /// The claimed rules that it has, running or saved.
+    pub(super) claimed_rules: Vec<OpenPorts>,
 }
 
 /// A rule that a task on this host declares, or once declared.
@@ -151,6 +153,10 @@ impl Firewall<'_> {
         if let Some(failure) = obstacle(&after) {
             return Err(failure.into());
         }
+        let exists = |ports: &OpenPorts| {
+            Edit::new(ports.clone(), false, true).pending_in(&after, backend).is_some()
+        };
+        let claimed_rules = claims.iter().map(|claim| claim.ports.clone()).filter(exists).collect();
         if !is_checked {
             if permanent && open && is_active && after.saved.is_empty() {
                 self.host.warn(format!(
@@ -158,7 +164,7 @@ impl Firewall<'_> {
                     backend.name()
                 ));
             }
-            return Ok(FirewallRole { is_active, is_enforced: false });
+            return Ok(FirewallRole { is_active, is_enforced: false, claimed_rules });
         }
         let exposures = find_exposures(backend, access, claims, &after);
         let is_enforced =
@@ -166,7 +172,7 @@ impl Firewall<'_> {
         if is_enforced {
             exposures.warnings.into_iter().for_each(|warning| self.host.warn(warning));
         }
-        Ok(FirewallRole { is_active, is_enforced })
+        Ok(FirewallRole { is_active, is_enforced, claimed_rules })
     }
 
     /// Fails if rules that no task has defeat the restriction. A drift check reports them instead.
@@ -194,7 +200,11 @@ impl Firewall<'_> {
 }
 
 /// Returns true if the current task or another one declares this rule.
-fn is_declared(access: &PortAccess<'_>, claims: &[PortClaim], ports: &OpenPorts) -> bool {
+pub(super) fn is_declared(
+    access: &PortAccess<'_>,
+    claims: &[PortClaim],
+    ports: &OpenPorts,
+) -> bool {
     let needed = claims.iter().filter(|claim| claim.is_needed()).map(|claim| &claim.ports);
     access.rules.iter().chain(needed).any(|other| other.traffic() == ports.traffic())
 }
@@ -358,9 +368,11 @@ mod tests {
     #[test]
     fn rules_that_others_wrote_or_need_stay_and_are_named() {
         let own = claim("80", Claimant::Predecessor);
-        let by_rule = ["80/tcp is still open to every address, because of `80`"];
+        let by_rule = ["fails: 80/tcp is still open to every address, because of `80`"];
         assert_eq!(open(&["80"], &[PortClaim { is_created: false, ..own.clone() }], &[A]), by_rule);
-        assert_eq!(open(&["80"], &[own.clone(), claim(B, Claimant::OtherTask)], &[A]), by_rule);
+        // Failing would keep the other task from adding the rule that it lacks.
+        let relied_on = open(&["80"], &[own.clone(), claim(B, Claimant::OtherTask)], &[A]);
+        assert!(relied_on[0].starts_with("80/tcp is still open"), "{relied_on:?}");
         assert_eq!(
             open(&["80"], &[own, claim("80", Claimant::OtherTask)], &[A]),
             ["80/tcp is still open to every address, because of the task `other`"]

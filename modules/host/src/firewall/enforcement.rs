@@ -38,13 +38,26 @@ impl Firewall<'_> {
         for ports in access.rules {
             self.host.declare_resource(KIND, ports.to_string(), !access.opens());
         }
-        let (mut active, mut is_enforced) = (None, false);
+        let (mut active, mut is_enforced, mut existing) = (None, false, Vec::new());
         for backend in backends {
             let result = self.converge_access(backend, access, claims.as_deref())?;
             active = active.or(result.is_active.then_some(backend));
             is_enforced |= result.is_enforced;
+            existing.extend(result.claimed_rules);
         }
-        self.converge_port_filter(access, &claims.unwrap_or_default(), is_enforced)?;
+        let claims = claims.unwrap_or_default();
+        // A port that was open without a rule would otherwise remain in the ledger, as if a prune had kept it.
+        for claim in claims
+            .iter()
+            .filter(|claim| claim.claimant == Claimant::Predecessor && !claim.is_created)
+        {
+            if !existing.contains(&claim.ports)
+                && !super::access::is_declared(access, &claims, &claim.ports)
+            {
+                self.host.declare_resource(KIND, claim.ports.to_string(), true);
+            }
+        }
+        self.converge_port_filter(access, &claims, is_enforced)?;
         Ok(active)
     }
 

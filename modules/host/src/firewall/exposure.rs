@@ -154,7 +154,10 @@ impl PortClaim {
     /// Returns true if a task added the rule, and may no longer declare it.
     fn is_prunable(&self) -> bool {
         self.is_created
-            && matches!(self.claimant, Claimant::PossiblePredecessor | Claimant::DroppedTask)
+            && matches!(
+                self.claimant,
+                Claimant::Predecessor | Claimant::PossiblePredecessor | Claimant::DroppedTask
+            )
     }
 
     fn cause(&self) -> String {

@@ -366,7 +366,8 @@ impl Mounts<'_> {
         if let Some(former) =
             current.filter(|_| result.is_err() && !is_other_source && !line.is_bind())
         {
-            self.mount_again(&former)?;
+            // Unmounting an image frees its loop device, so the mount's own source may be gone.
+            self.mount_again(&ActiveMount { source: line.source.clone(), ..former })?;
         }
         result?;
         self.store_prediction(line, true);

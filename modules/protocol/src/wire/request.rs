@@ -1,6 +1,7 @@
 //! The controller's request to run a module, or another operation on a host.
 
 use super::{Encoded, HandlerOwner, LiveOutput, Notifier, PendingHandler, bytes};
+use super::{Survey, WaveSettings};
 use crate::change::{Change, ResourcePattern};
 use crate::ledger::TaskMetadata;
 use crate::model::task_permit::TaskPermit;
@@ -62,6 +63,9 @@ pub struct Request {
     pub planning: Planning,
     /// How the host recovers if the change blocks logins.
     pub lockout: LockoutProtection,
+    /// Set in a play whose waves depend on the availability of its members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wave: Option<Box<WaveSettings>>,
     /// True if other agents must end before the request changes anything.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub announces_change: bool,
@@ -314,6 +318,8 @@ pub enum Inspection {
     PresentChanges,
     /// Fails if the request's protection forbids one of these changes.
     CheckProtection(Vec<Change>),
+    /// Returns a [`SurveyAnswer`](super::SurveyAnswer) about the host as it is now.
+    Availability(Survey),
 }
 
 /// The changes that a request may make to the host. Simulated changes need no permission.
@@ -387,6 +393,7 @@ impl Request {
             secrecy: Secrecy::default(),
             planning: Planning::default(),
             lockout: LockoutProtection::default(),
+            wave: None,
             announces_change: false,
             precondition: None,
             is_result_unused: false,

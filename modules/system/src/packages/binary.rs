@@ -395,9 +395,11 @@ mod tests {
         let script =
             |version: &str| format!("#!/bin/sh\necho tool version v{version} built today\n");
         let new = script("1.10.0");
+        let checksum =
+            format!("sha256:{}", formats::digest::hex("sha256", new.as_bytes()).unwrap());
         let server = Server::start(&[("/tool", "200 OK", &new)]);
         let mut harness = ModuleHarness::new();
-        let args = json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "1.10.0"});
+        let args = json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "1.10.0", "checksum": checksum});
         harness.assert_converges(&MODULE, args.clone());
         // The plan and the first apply download, the second apply does not.
         assert_eq!(server.requests().len(), 2);
@@ -411,8 +413,7 @@ mod tests {
             ("1.1".into(), "1.10.0".into())
         );
         assert_eq!(harness.read("tool"), Some(new.clone()));
-        let odd =
-            json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3"});
+        let odd = json!({"path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "3", "checksum": checksum});
         assert!(harness.expect_failure(&MODULE, odd).ends_with("reports version 1.10.0, not 3"));
     }
 
@@ -522,12 +523,14 @@ mod tests {
             format!("#!/bin/sh\n[ \"$1\" = about ] && echo release {version} of 2020.1\n")
         };
         let new = script("7");
+        let checksum =
+            format!("sha256:{}", formats::digest::hex("sha256", new.as_bytes()).unwrap());
         let server = Server::start(&[("/tool", "200 OK", &new)]);
         let mut harness = ModuleHarness::new();
         harness.install_program("tool", script("6"));
         let args = json!({
             "path": "/scratch/tool", "url": format!("{}/tool", server.url), "version": "7", "version_command": ["about"],
-            "version_regex": r"release (\d+)", "backup": true, "timeout": 30,
+            "checksum": checksum, "version_regex": r"release (\d+)", "backup": true, "timeout": 30,
         });
         let (outcome, _) = harness.assert_converges(&MODULE, args);
         assert_eq!(return_value_text(&outcome, "previous_version"), "6");

@@ -43,6 +43,7 @@ arguments! {
 
 module! {
     name: "supervisorctl", collection: "community.general", aliases: [], effects: World,
+    traits: [controls_workloads],
     resources: |task| {
         let program = task.resources(Kind::Program, "{name}");
         if task.is("state", &["present", "absent"]) { program } else { program.updated() }

@@ -125,7 +125,7 @@ module! {
           With `ready_port`, `ready_url` or `ready_command`, the task waits until the service is ready, even if nothing \
           has changed. So does a `service` or `systemd` task that restarts it, and an undo. A service that was ready \
           and no longer is counts as drift, and an apply restarts it. A check with a secret is not stored, so it \
-          applies only within a run that declares it.",
+          applies only within a run that declares it. In a play with `serial`, the checks decide the waves.",
     examples: [
         r#"{"name": "shop", "argv": ["/usr/local/bin/shop", "--port", "8080"], "service": {"DynamicUser": true, "Restart": "on-failure"}, "ready_url": "http://localhost:8080/health"}"#,
         r#"{"name": "engine-example", "service": {"ExecStart": "/bin/sleep infinity"}, "install": {"WantedBy": "multi-user.target"}}"#,
@@ -165,8 +165,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let declared = render_unit(args)?;
     let written = write_unit(args, &name, &file, &declared, host)?;
     Readiness::note(readiness.as_ref(), host, scope, &name, &written.content);
+    let is_only_installed = args.state.is_none() && written.is_job;
+    let is_started = !is_only_installed && args.state() != State::Stopped;
+    host.record_unit_of_play(scope, &name, is_started && readiness.is_some());
     let unit = host.units(scope).observe(&name)?;
-    let run = if args.state.is_none() && written.is_job {
+    let run = if is_only_installed {
         host.units(scope).converge(
             &name,
             &DesiredUnit { enabled: Some(args.enabled), ..DesiredUnit::default() },
@@ -175,7 +178,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     } else {
         Some(run_unit(args, &name, &file, &written, unit.clone(), readiness.as_ref(), host)?)
     };
-    let is_started = run.is_some() && args.state() != State::Stopped;
+
     Ok(Outcome::new()
         .with("name", name)
         .with("path", file.to_string_lossy().into_owned())
@@ -458,6 +461,7 @@ fn remove_unit(
     secret_environment::remove(&file, host)?;
     UnitInputs::forget(host, scope, name);
     Readiness::note(None, host, scope, name, "");
+    host.record_unit_of_play(scope, name, false);
     Ok(Outcome::new()
         .with("name", name)
         .with("path", file.to_string_lossy().into_owned())

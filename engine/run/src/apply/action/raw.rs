@@ -44,6 +44,11 @@ pub(crate) async fn raw(
     if runs_in_check_mode(ctx, scope)? {
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
     }
+    if !ctx.task.is_declared_unchanging()
+        && crate::apply::context::calls::conditional_task().is_none()
+    {
+        ctx.batch.require_room_for(ctx.host)?;
+    }
     if !applies_all_changes(ctx, scope)? {
         mark_result_as_predicted(Restriction::NoExecution);
         // The agent does not see this command, but must not observe later ones as if it had not run.

@@ -122,6 +122,9 @@ pub(crate) async fn reboot(
             ..ActionResult::ok(returns)
         });
     }
+    if crate::apply::context::calls::conditional_task().is_none() {
+        ctx.batch.require_room_for(ctx.host)?;
+    }
     if !applies_all_changes(ctx, scope)? {
         if ctx.run.options.observes && ctx.run.mode.predicts_apply() && ctx.start().await {
             // Later commands must not be observed as if the same kernel were still running.

@@ -3,11 +3,11 @@
 
 use super::record::{MachineRecord, RecordPart};
 use super::work_left::{self, WorkKind, WorkLeft};
-use super::{recorded_task_info, report_result};
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
+use crate::apply::task::own_tasks::{recorded_task_info, report_result};
 use futures::future::BoxFuture;
 use host::ledger::{
     DriftReport, DriftScope, Generation, Leftover, Query, TaskDrift, matches_label,

@@ -9,7 +9,6 @@ mod in_play;
 mod limits;
 mod search;
 
-use super::recorded_task_info;
 use super::undo::access::is_access_file;
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
@@ -19,6 +18,7 @@ use crate::apply::run::options::PruneSettings;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::redaction::Redactor;
 use crate::apply::run::rules::missing_plan_error;
+use crate::apply::task::own_tasks::{recorded_task_info, report_result};
 use crate::apply::task::statistics;
 use crate::rules::PROTECT;
 use futures::future::BoxFuture;
@@ -333,6 +333,13 @@ impl<'a> HostPruner<'a> {
         }
         let mut can_continue = true;
         for batch in batches {
+            let refusal = self.run.pruning.with_host(self.host, |state| state.wave_refusal.clone());
+            if let Some(error) =
+                refusal.filter(|_| !*only_revokes && !batch.iter().any(grants_access))
+            {
+                self.fail(error.summary.clone(), error.hints.first().cloned());
+                *only_revokes = true;
+            }
             if *only_revokes && !batch.iter().any(grants_access) {
                 continue;
             }
@@ -515,7 +522,7 @@ impl<'a> HostPruner<'a> {
             .unwrap_or_default();
         statistics::count_result(self.run, self.host, &name.module, &result);
         if self.run.mode.is_apply() {
-            return super::report_result(self.run, name, self.host, result);
+            return report_result(self.run, name, self.host, result);
         }
         // A plan has one result for each task, even if its resources are removed at several points.
         self.run.pruning.with_host(self.host, |state| match state.planned.get_mut(&name.id) {
@@ -536,7 +543,7 @@ impl<'a> HostPruner<'a> {
             self.run.pruning.with_host(self.host, |state| std::mem::take(&mut state.planned));
         planned
             .into_values()
-            .for_each(|(task, result)| super::report_result(self.run, task, self.host, result));
+            .for_each(|(task, result)| report_result(self.run, task, self.host, result));
     }
 
     fn warn_about_undecided<'o>(&self, orphans: impl Iterator<Item = &'o Orphan>) {

@@ -1,17 +1,18 @@
 //! `engine undo`: reverts runs from the undo data on the hosts. No task or handler runs.
 
 pub(super) mod access;
+mod groups;
 mod health;
 mod histories;
 mod timeline;
 mod waves;
 
-use super::{recorded_task_info, report_result};
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::Run;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::records::queries::Login;
 use crate::apply::run::records::undo::{CHANGED_PASSWORD_REASON, UndoScope, UndoTarget};
+use crate::apply::task::own_tasks::{recorded_task_info, report_result};
 use crate::apply::task::statistics;
 use crate::vars::HostScope;
 use futures::future::{BoxFuture, join_all};
@@ -45,6 +46,8 @@ struct HostUndo<'a> {
     history: &'a HostHistory,
     run_ids: &'a [String],
     rollout: Rollout,
+    /// Set while the host is in a wave of a group.
+    wave: Option<Box<protocol::wire::WaveSettings>>,
     protection: Protection,
     context: StepContext,
     /// The users who have changes to revert, with root last.
@@ -180,6 +183,7 @@ impl Run {
                 history,
                 run_ids: runs,
                 rollout: history.rollout(runs),
+                wave: None,
                 protection: self.protection(&history.host, None)?,
                 context: StepContext::new(
                     history.keys(self, runs),
@@ -200,7 +204,12 @@ impl Run {
             !is_affected(history) && Some(history.host.as_str()) != implicit_host
         };
         let peers = histories.iter().filter(is_peer).collect();
-        waves::revert(self, undo, host_undos, peers, &read_errors).await;
+        let host_count = host_undos.len();
+        let (others, stop_reason) =
+            groups::revert(self, host_undos, &histories, &read_errors).await?;
+        if host_count == 0 || !others.is_empty() || !read_errors.is_empty() {
+            waves::revert(self, undo, (others, stop_reason), peers, &read_errors).await;
+        }
         Ok(())
     }
 }
@@ -487,7 +496,8 @@ impl<'a> HostUndo<'a> {
         request.module = "undo".into();
         request.lockout.access_backup_id = run.lockout_rollback_id(connection);
         // An undo of this undo needs the same waves.
-        run.keep_undo_data(host, self.rollout.waves.clone(), &mut request);
+        run.keep_undo_data(host, self.rollout.clone(), &mut request);
+        request.wave.clone_from(&self.wave);
         let _permit = run.limits.forks.acquire().await;
         let Some(reviewer) = run.reviewer(task, host) else {
             return run.remotes.run_request(connection, user.as_ref(), request).await;

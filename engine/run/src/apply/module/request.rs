@@ -2,7 +2,7 @@
 //!
 //! 1. `decision` evaluates the task's keywords, and decides whether the call changes the host.
 //! 2. `building` turns those decisions into a request.
-//! 3. `gate` limits what the request may change.
+//! 3. `room` and `gate` limit what the request may change.
 //! 4. `sending` sends it in the order of the host's tasks, and waits for the response.
 //! 5. `recording` passes the result to the run's records, and to the rest of a plan.
 //!
@@ -13,6 +13,7 @@ mod building;
 mod decision;
 mod gate;
 mod recording;
+mod room;
 mod sending;
 
 pub(crate) use building::working_directory;
@@ -32,6 +33,7 @@ use language::diagnostic::{Kind, Result};
 use plan::event::Event;
 use protocol::value::Map;
 use protocol::wire::{JobSettings, JournalStep, Mode, Response};
+use protocol::wire::{Permission, Status};
 
 /// A call of a module by one task on one machine, without its arguments.
 #[derive(Clone, Copy)]
@@ -133,17 +135,26 @@ async fn send_call(
         && target.connection.host != ctx.host
         && controller_files::is_controller(target);
 
+    let must_not_change =
+        ctx.batch.group_wave.is_some() && Box::pin(call.require_room(&decisions, &request)).await?;
     let throttle = throttle_semaphore(ctx, scope)?;
     let _throttle_permit = call.wait_until_ready(throttle.as_deref(), &request).await?;
     let _package_prediction = call.offer_later_packages(&request);
     // The review depends on what the host's earlier tasks did, so it follows the waits.
     let gate = call.restrict(&decisions, reviewer, &mut request)?;
+    if must_not_change {
+        request.permission = Permission::ReadOnly;
+    }
     let _live_output = live_output::follow(ctx, scope, &mut request, &decisions.redactor);
     let watched_call = call.watched_call(&decisions, &request);
     let mut result = call.send(&gate, request).await;
 
     if let Ok(response) = &mut result {
+        if must_not_change && matches!(response.status, Status::Refused) {
+            ctx.batch.require_room_for(ctx.host)?;
+        }
         call.report_missing_handler(gate, response)?;
+        call.predict_room(&decisions, response)?;
         call.record_baseline(watched_call, response).await;
     }
     call.record_attempt(&decisions, step, &result);

@@ -134,23 +134,32 @@ pub(crate) fn split_into_batches(
     hosts: &[String],
     scope: &Arc<dyn Scope>,
 ) -> Result<Vec<Vec<String>>> {
-    let (Some(node), Some(value)) = (serial, render_play_keyword(run, serial, scope)?) else {
-        return Ok(vec![hosts.to_vec()]);
-    };
-    let sizes: Vec<Value> = value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec);
-    let mut sizes = sizes
-        .iter()
-        .map(|v| batch_size(v, hosts.len(), node))
-        .collect::<Result<Vec<usize>>>()?
-        .into_iter();
+    let mut sizes = batch_sizes(run, serial, hosts.len(), scope)?.into_iter();
     let (mut batches, mut rest, mut size) = (Vec::new(), hosts, hosts.len());
     while !rest.is_empty() {
         size = sizes.next().unwrap_or(size);
-        let count = if size == 0 { rest.len() } else { size.min(rest.len()) };
+        let count = size.min(rest.len());
         batches.push(rest[..count].to_vec());
         rest = &rest[count..];
     }
     Ok(batches)
+}
+
+/// Returns the size of each `serial` entry among `host_count` hosts. There is at least one.
+pub(super) fn batch_sizes(
+    run: &Run,
+    serial: Option<&Node>,
+    host_count: usize,
+    scope: &Arc<dyn Scope>,
+) -> Result<Vec<usize>> {
+    let mut sizes = Vec::new();
+    if let (Some(node), Some(value)) = (serial, render_play_keyword(run, serial, scope)?) {
+        for entry in value.as_list().unwrap_or(std::slice::from_ref(&value)) {
+            let size = batch_size(entry, host_count, node)?;
+            sizes.push(if size == 0 { host_count } else { size });
+        }
+    }
+    Ok(if sizes.is_empty() { vec![host_count] } else { sizes })
 }
 
 /// Parses one `serial` value: a number, or a percentage of `host_count` (at least 1 host). A result

@@ -67,6 +67,10 @@ pub(super) fn may_prune_before(run: &Run, batch: &Batch, step: &Step, host: &str
 /// Prunes these hosts before a step, or without a step at the end of the batch.
 pub(super) async fn prune(run: &Run, batch: &Arc<Batch>, step: Option<&Step>, hosts: &[Arc<str>]) {
     if let Some(prune) = run.pruning.in_play.get() {
+        for host in hosts.iter().filter(|_| batch.group_wave.is_some()) {
+            let refusal = batch.require_room_for(host).err();
+            run.pruning.with_host(host, |state| state.wave_refusal = refusal);
+        }
         futures::future::join_all(hosts.iter().map(|host| prune(run, batch, step, host))).await;
     }
 }

@@ -14,6 +14,10 @@ impl AllowedHosts {
         self.0.insert(connection.host.clone(), address(connection));
     }
 
+    pub(crate) fn contains(&self, host: &str) -> bool {
+        self.0.contains_key(host)
+    }
+
     /// Fails if a connection leads to another machine.
     pub(crate) fn check(&self, connection: &Connection) -> Result<()> {
         let host = &connection.host;

@@ -9,6 +9,7 @@ mod leftover_handlers;
 pub(crate) mod prompts;
 
 use super::Run;
+use super::availability::GroupWave;
 use super::host_order::Turns;
 use super::notifiers::PlayOutline;
 use super::progress::HostExit;
@@ -18,7 +19,7 @@ use crate::graph::{Context, Section, Step};
 use crate::vars::PlayInstance;
 use forced_handlers::ForcedHandlers;
 use handler_table::HandlerTable;
-use host::ledger::undo::Wave;
+use host::ledger::undo::{Rollout, Wave};
 use includes::IncludeRequests;
 use language::locks::{lock, write};
 use plan::event::Notice;
@@ -41,6 +42,8 @@ pub(crate) struct Batch {
     /// Hosts that `serial` assigned to this batch but that are excluded because they failed in an
     /// earlier play.
     pub(crate) failed_earlier: Vec<String>,
+    /// Set if the availability of the play's members has decided the batch.
+    pub(crate) group_wave: Option<GroupWave>,
     pub(crate) handlers: Mutex<HandlerTable>,
     pub(crate) inherited_handlers: Mutex<leftover_handlers::InheritedHandlers>,
     /// Locates the tasks that notify handlers.
@@ -78,10 +81,21 @@ impl Batch {
         self.instance.play.serial.is_some()
     }
 
-    /// Returns the wave of a task with this `throttle`; `None` if all hosts may run it at once.
-    pub(crate) fn wave(&self, throttle: Option<usize>) -> Option<Wave> {
-        (self.has_serial() || throttle.is_some())
-            .then_some(Wave { started: self.started, throttle })
+    /// Returns what the undo data of a machine keeps about the pace of a task with this `throttle`.
+    pub(crate) fn rollout(&self, machine: &str, throttle: Option<usize>) -> Rollout {
+        let wave = (self.has_serial() || throttle.is_some())
+            .then_some(Wave { started: self.started, throttle });
+        let group = self.group_wave.as_ref().and_then(|wave| wave.undo_groups.get(machine));
+        Rollout {
+            waves: wave.into_iter().collect(),
+            groups: group.map(|group| (self.started, group.clone())).into_iter().collect(),
+            ..Rollout::default()
+        }
+    }
+
+    /// Fails if the host must not change, because too many other members are unavailable.
+    pub(crate) fn require_room_for(&self, host: &str) -> language::diagnostic::Result<()> {
+        self.group_wave.as_ref().map_or(Ok(()), |wave| wave.require_room_for(host))
     }
 
     pub(crate) fn hosts(&self) -> Hosts {

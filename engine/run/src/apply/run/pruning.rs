@@ -108,6 +108,8 @@ pub(crate) struct HostPruning {
     pub(crate) has_declared_everything: bool,
     /// True if a removal has failed during a play, and the host fails once the plays have ended.
     pub(crate) has_deferred_failure: bool,
+    /// Set if the host's last wave may change nothing.
+    pub(crate) wave_refusal: Option<Box<language::diagnostic::Diagnostic>>,
 }
 
 impl Pruning {

@@ -332,12 +332,12 @@ pub(crate) fn resolve_include(
     locals: Map,
     args: &Map,
 ) -> Result<IncludeRequest, LoadError> {
-    let mut context = included_context(ctx, step, locals)?;
+    let mut context = included_context(ctx.task, ctx.inherited, step, locals)?;
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let (target, key) = match short_name(&ctx.task.action.module) {
         "include_role" => {
             require_turn(ctx)?;
-            let call = role_call(ctx, &text, args)?;
+            let call = role_call(ctx.run, ctx.task, &text, args)?;
             // Load the role now, so that a missing role fails this task and a `rescue` can handle
             // it.
             let sibling_roles_dir = context.role.as_ref().and_then(|role| role.role.path.parent());
@@ -455,8 +455,9 @@ fn is_requested(ctx: &TaskContext<'_>, step: &Step, key: &str) -> bool {
 }
 
 /// Parses the arguments of `include_role`. `text` returns an argument as a string.
-fn role_call(
-    ctx: &TaskContext<'_>,
+pub(crate) fn role_call(
+    run: &crate::apply::run::Run,
+    task: &playbook::Task,
     text: &dyn Fn(&str) -> Option<String>,
     args: &Map,
 ) -> Result<RoleCall> {
@@ -465,39 +466,44 @@ fn role_call(
         args.keys().map(Value::to_string).find(|k| !supported.contains(&k.as_str()))
     {
         let error = Diagnostic::input(format!("`include_role` has no argument `{unsupported}`"))
-            .at(&ctx.task.action.place);
+            .at(&task.action.place);
         return Err(Box::new(error.suggest_similar(&unsupported, supported.iter().copied())));
     }
     let name = text("name").or_else(|| text("role"));
     Ok(RoleCall {
         name: name.ok_or_else(|| {
-            Diagnostic::input("`include_role` needs the argument `name`").at(&ctx.task.action.place)
+            Diagnostic::input("`include_role` needs the argument `name`").at(&task.action.place)
         })?,
         tasks_from: text("tasks_from").unwrap_or_else(|| "main".into()),
         handlers_from: text("handlers_from").unwrap_or_else(|| "main".into()),
         vars_from: text("vars_from"),
         defaults_from: text("defaults_from"),
         // An included role's variables are private unless configured otherwise.
-        public: args.get("public").map_or(ctx.run.compiler.private_roles == Some(false), |v| {
+        public: args.get("public").map_or(run.compiler.private_roles == Some(false), |v| {
             bool::from_value(v).unwrap_or(false)
         }),
         repeats: args.get("allow_duplicates").is_none_or(|v| bool::from_value(v).unwrap_or(true)),
         validates: args
             .get("rolespec_validate")
             .is_none_or(|v| bool::from_value(v).unwrap_or(true)),
-        place: role_name_location(ctx.task),
+        place: role_name_location(task),
     })
 }
 
 /// Returns the context that included tasks inherit: the include's enclosing context, its `vars` and
 /// `apply`, and its loop item.
-fn included_context(ctx: &TaskContext<'_>, step: &Step, locals: Map) -> Result<Context> {
+pub(crate) fn included_context(
+    task: &playbook::Task,
+    inherited: &Context,
+    step: &Step,
+    locals: Map,
+) -> Result<Context> {
     let mut context = (*step.outer).clone();
     let include_vars: Vec<Arc<Vars>> =
-        ctx.inherited.vars.iter().skip(context.vars.len()).cloned().collect();
+        inherited.vars.iter().skip(context.vars.len()).cloned().collect();
     context.params.extend(include_vars);
     context.locals.extend(locals);
-    let apply = ctx.task.action.args.iter().find(|(k, _)| k == "apply").map(|(_, node)| node);
+    let apply = task.action.args.iter().find(|(k, _)| k == "apply").map(|(_, node)| node);
     for (key, value) in apply.and_then(Node::as_map).unwrap_or_default() {
         let list = || value.as_list().map_or_else(|| vec![value.clone()], <[Node]>::to_vec);
         match key.as_str().unwrap_or_default() {

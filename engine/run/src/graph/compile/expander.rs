@@ -334,6 +334,16 @@ impl<'a> PlayExpander<'a> {
             if context.tags.iter().any(|tag| tag == "never") {
                 let own_tag = context.tags.iter().rfind(|tag| *tag != "never");
                 offline::record_unselected(&task.place, own_tag.map_or("never", |tag| tag));
+            } else if self.play.play.serial.is_some() {
+                self.out.unselected.push(Arc::new(Step {
+                    id: 0,
+                    path: Arc::default(),
+                    kind: StepKind::Task(task.clone()),
+                    context: Arc::new(context),
+                    outer: Arc::new(outer.clone()),
+                    name: Default::default(),
+                    plain: Default::default(),
+                }));
             }
             return Ok(());
         }

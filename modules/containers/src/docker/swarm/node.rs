@@ -35,6 +35,7 @@ arguments! {
 
 module! {
     name: "docker_node", collection: "community.docker", aliases: [], effects: World,
+    traits: [controls_workloads],
     resources: |task| task.resources(Kind::SwarmNode, "{hostname}").updated(),
     doc: "Manages the availability, role and labels of a swarm node. Run it on a manager.",
     examples: [r#"{"hostname": "node-1", "availability": "drain", "labels": {"disk": "ssd"}}"#],

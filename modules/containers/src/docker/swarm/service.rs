@@ -255,6 +255,7 @@ arguments! {
 
 module! {
     name: "docker_swarm_service", collection: "community.docker", aliases: [], effects: World,
+    traits: [controls_workloads],
     resources: |task| task.resources(Kind::SwarmService, "{name}").recreated_to_set(&["mode"]),
     doc: "Manages swarm services. Every option that the task sets is compared with the service. \
           If any differs, the service is updated, and options that the task omits are reset to \

@@ -51,6 +51,7 @@ arguments! {
 
 module! {
     name: "docker_stack", collection: "community.docker", aliases: [], effects: World,
+    traits: [controls_workloads],
     resources: |task| task.resources(Kind::Stack, "{name}"),
     doc: "Deploys swarm stacks with the Docker CLI. Changes are detected in a dry run, in which \
           the CLI talks to a stand-in for the daemon. If there are none, nothing is deployed.",

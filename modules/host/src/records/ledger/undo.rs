@@ -33,6 +33,6 @@ pub use messages::{
     UndoRecording, UndoStep, encode_undo_recording,
 };
 pub(super) use restore::PreparedUndoStep;
-pub use rollout::{Rollout, ServiceHealth, ServiceId, Wave};
+pub use rollout::{Rollout, ServiceHealth, ServiceId, Wave, WaveGroup};
 pub(super) use store::{delete_store, finish_run, move_store, run_directory, stored_runs};
 pub use versions::note_version;

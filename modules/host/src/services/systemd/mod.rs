@@ -2,6 +2,7 @@
 //! stops, enables and masks them.
 
 mod aliases;
+mod availability;
 mod converge;
 mod dbus;
 pub(crate) mod inputs;

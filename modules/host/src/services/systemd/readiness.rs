@@ -151,11 +151,20 @@ impl Readiness {
         if matches!(self.probe, Probe::Command(..)) && !host.is_live() && !is_recorded(host) {
             return Ok(Health::Unchecked);
         }
+        self.examine(host, scope, name, unit)
+    }
+
+    /// Like `health`, for a check that may run.
+    pub(super) fn examine(
+        &self,
+        host: &mut Host,
+        scope: Scope,
+        name: &str,
+        unit: &Unit,
+    ) -> Result<Health, ModuleError> {
         let began = Instant::now();
         while let Err(reason) = self.check(host, unit) {
-            if read_note(host, &passed_subject(scope, name))
-                != Some(self.pass_mark(host, scope, name, unit))
-            {
+            if !self.has_passed(host, scope, name, unit) {
                 return Ok(Health::NotReady(reason));
             }
             if began.elapsed() >= HANG_CONFIRMATION {
@@ -167,11 +176,14 @@ impl Readiness {
         Ok(Health::Ready)
     }
 
-    /// In an apply, waits until the unit is ready.
+    /// In an apply, waits until the unit is ready, unless its wave is awaited later.
     ///
     /// # Errors
     /// It fails or stops, or is not ready in time.
     pub fn wait(&self, host: &mut Host, scope: Scope, name: &str) -> Result<(), ModuleError> {
+        if host.wave().is_some_and(|wave| wave.deferred_units.iter().any(|unit| unit == name)) {
+            return Ok(());
+        }
         let began = Instant::now();
         while host.is_live() {
             let unit = host.units(scope).systemctl_show(name)?;
@@ -189,6 +201,15 @@ impl Readiness {
             host.sleep(POLL_INTERVAL)?;
         }
         Ok(())
+    }
+
+    /// Returns true if the unit has passed this check since it started. If its whole group is down, an
+    /// earlier start counts too, because restarting the members is the only repair that is left.
+    fn has_passed(&self, host: &mut Host, scope: Scope, name: &str, unit: &Unit) -> bool {
+        let Some(last) = read_note(host, &passed_subject(scope, name)) else { return false };
+        let current = self.pass_mark(host, scope, name, unit);
+        let is_same_check = last.rsplit(' ').next() == current.rsplit(' ').next();
+        last == current || is_same_check && host.wave().is_some_and(|wave| wave.is_group_down)
     }
 
     /// Identifies a pass of this check during the unit's current start.

@@ -65,10 +65,10 @@ impl Activation {
     ) -> Result<bool, ModuleError> {
         let link = boot_link(args.scope.to_scope(), name, host);
         let Some(link) = link.filter(|_| !self.has_install_section) else { return Ok(false) };
-        if !args.enabled || self.is_activated {
+        if !args.enabled || self.is_activated || args.state() == State::Stopped {
             return remove_link(&link, host);
         }
-        if self.is_job || args.state() == State::Stopped || file.starts_with("/run") {
+        if self.is_job || file.starts_with("/run") {
             return Ok(false);
         }
         // The ledger does not record it, because `[Install]` may later need the same link.

@@ -1,11 +1,12 @@
 //! Reverts a rolling update in the waves in which it was applied, starting with the last.
 
+use super::HostUndo;
 use super::health::{Health, Member};
 use super::histories::HostHistory;
-use super::{HostUndo, recorded_task_info, report_result};
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::format_host_list;
 use crate::apply::run::records::undo::UndoScope;
+use crate::apply::task::own_tasks::{recorded_task_info, report_result};
 use crate::apply::task::statistics;
 use futures::future::join_all;
 use host::ledger::undo::Wave;
@@ -16,6 +17,7 @@ use plan::event::{Event, Status, TaskResult};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+pub(super) const REPAIR_HINT: &str = "repair that host, and run `engine undo` again; excluding it with `--limit` can cost a cluster its quorum";
 const MIN_PAUSE_SECONDS: u64 = 2;
 /// The recorded wait may include a prompt or a soak time.
 const MAX_PAUSE_SECONDS: u64 = 300;
@@ -23,11 +25,11 @@ const INTERRUPT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// In a larger fleet, only the last wave is checked again, so that the queries grow linearly.
 const MAX_HOSTS_CHECKED_PER_WAVE: usize = 32;
 
-/// Reverts `hosts`. `peers` have nothing to revert, but may run the same services.
+/// Reverts `hosts`, unless an earlier wave has given a reason to stop. `peers` have nothing to revert, but may run the same services.
 pub(super) async fn revert<'a>(
     run: &Run,
     undo: &UndoScope,
-    hosts: Vec<HostUndo<'a>>,
+    (hosts, mut stop_reason): (Vec<HostUndo<'a>>, Option<String>),
     peers: Vec<&'a HostHistory>,
     mut unread_hosts: &[(&'a str, Diagnostic)],
 ) {
@@ -43,7 +45,7 @@ pub(super) async fn revert<'a>(
         unread_hosts.iter().for_each(|(host, why)| health.mark_unknown(host, why.summary.clone()));
     }
     let waves = split_into_waves(hosts, &health);
-    let (count, mut stop_reason, mut warnings) = (waves.len(), None, IndexSet::new());
+    let (count, mut warnings) = (waves.len(), IndexSet::new());
     for (number, mut wave) in (1..).zip(waves) {
         let names: Vec<&str> = wave.iter().map(|host| host.history.host.as_str()).collect();
         let unread_hosts = std::mem::take(&mut unread_hosts);
@@ -65,7 +67,7 @@ pub(super) async fn revert<'a>(
             stop_reason = stop_reason.or_else(|| objection.clone());
         }
         if let Some(reason) = stop_reason.as_ref().filter(|_| !run.is_stopped()) {
-            wave.into_iter().for_each(|host| host.hold_back(reason));
+            wave.into_iter().for_each(|host| host.hold_back(reason, REPAIR_HINT));
             continue;
         }
         let mut steps = Vec::new();
@@ -178,17 +180,16 @@ impl HostUndo<'_> {
         !self.rollout.waves.is_empty()
     }
 
-    fn has_stopped_early(&self) -> bool {
+    pub(super) fn has_stopped_early(&self) -> bool {
         self.has_failed
             || self.exit_reason.is_some()
             || self.run.progress.exit_reason(&self.history.host).is_some()
     }
 
     /// Fails the host without changing it.
-    fn hold_back(mut self, reason: &str) {
+    pub(super) fn hold_back(mut self, reason: &str, hint: &str) {
         let (run, host, name) = (self.run, &self.history.host, "check the other hosts");
         let task = recorded_task_info(name, "undo", "undo", name, false);
-        let hint = "repair that host, and run `engine undo` again; excluding it with `--limit` can cost a cluster its quorum";
         let result = TaskResult {
             hint: Some(hint.to_owned()),
             ..TaskResult::without_changes(Status::Failed, Some(reason.to_owned()))

@@ -96,6 +96,11 @@ impl ModuleCall<'_> {
                 redacted_content: display.redacted.clone(),
             },
             planning: decisions.planning.clone(),
+            wave: ctx
+                .batch
+                .group_wave
+                .as_ref()
+                .and_then(|wave| wave.settings(&target.connection.host)),
             lockout: LockoutProtection { access_backup_id, rollback_timer },
             precondition: needs_running_service
                 .then(|| Encoded::new(&Precondition::ServiceIsRunning)),
@@ -135,7 +140,7 @@ impl ModuleCall<'_> {
         if throttle.is_some() {
             ctx.batch.is_throttled.store(true, Ordering::Relaxed);
         }
-        ctx.run.keep_undo_data(machine, ctx.batch.wave(throttle).into_iter().collect(), request);
+        ctx.run.keep_undo_data(machine, ctx.batch.rollout(machine, throttle), request);
         Ok(())
     }
 }

@@ -2,12 +2,12 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
-use host::ledger::undo::{Rollout, UndoRecording, Wave, encode_undo_recording};
+use host::ledger::undo::{Rollout, UndoRecording, encode_undo_recording};
 use language::locks::lock;
 use plan::document::UndoSummary;
 use protocol::ledger::TaskOwner;
 use protocol::wire::Request;
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -145,11 +145,7 @@ impl Run {
     }
 
     /// Returns how a host records this run's changes; `None` if it does not.
-    pub(crate) fn undo_recording(
-        &self,
-        host: &str,
-        waves: BTreeSet<Wave>,
-    ) -> Option<UndoRecording> {
+    pub(crate) fn undo_recording(&self, host: &str, rollout: Rollout) -> Option<UndoRecording> {
         // A destroy is meant to leave nothing behind.
         let is_recorded = self.mode.is_apply() && self.options.destroy.is_none();
         let project = self.options.project.clone().filter(|_| is_recorded)?;
@@ -165,15 +161,15 @@ impl Run {
             self.is_undo(),
             self.options.undo_limits,
         )
-        .with_rollout(Rollout { waves, wait_ms: self.records.waits.longest_ms() });
+        .with_rollout(Rollout { wait_ms: self.records.waits.longest_ms(), ..rollout });
         let recording = recording.with_only_recorded_tasks(self.compiler.has_only_recorded_tasks());
         Some(recording.with_keys(keys, key_owner).with_inventory(self.inventory_id().clone()))
     }
 
     /// Makes a host keep undo data for a request.
-    pub(crate) fn keep_undo_data(&self, host: &str, waves: BTreeSet<Wave>, request: &mut Request) {
+    pub(crate) fn keep_undo_data(&self, host: &str, rollout: Rollout, request: &mut Request) {
         request.recording.undo =
-            self.undo_recording(host, waves).as_ref().and_then(encode_undo_recording);
+            self.undo_recording(host, rollout).as_ref().and_then(encode_undo_recording);
     }
 
     /// Marks a task as irreversible if the host could not keep undo data for it.

@@ -2,7 +2,7 @@
 
 use super::resource::Resource;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Hosts that a run has changed together, while `serial` or `throttle` held back the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -13,12 +13,31 @@ pub struct Wave {
     pub throttle: Option<usize>,
 }
 
+/// The members of a play whose waves depend on their availability. An undo cuts its own waves from this,
+/// because members that have started together must not restart together.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WaveGroup {
+    /// The play, as the ledger identifies it.
+    pub play: String,
+    /// The pattern that selects the members.
+    pub pattern: String,
+    /// The hosts of the pattern that have none of the play's units.
+    pub outsiders: Vec<String>,
+    /// How many members may be unavailable at once.
+    pub budget: usize,
+    /// The system units that the play has checked on this host.
+    pub units: Vec<String>,
+}
+
 /// How a run has paced its changes of a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Rollout {
     /// The waves that changed the host.
     pub waves: BTreeSet<Wave>,
+    /// The groups of those waves that have one, by `Wave::started`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub groups: BTreeMap<u64, WaveGroup>,
     /// The longest time that any host of the run spent in the health checks and pauses of a wave.
     pub wait_ms: u64,
 }
@@ -27,6 +46,7 @@ impl Rollout {
     /// Adds the waves of `other`, and keeps the longer wait.
     pub fn merge(&mut self, other: &Rollout) {
         self.waves.extend(&other.waves);
+        self.groups.extend(other.groups.clone());
         self.wait_ms = self.wait_ms.max(other.wait_ms);
     }
 

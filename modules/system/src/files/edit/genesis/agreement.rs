@@ -310,7 +310,7 @@ mod tests {
         harness.write("x.db", "block");
         for (node, extra, expected) in [
             ("c", json!({"parts": new}), "needs every node"),
-            ("a", json!({"parts": all, "set": {"time": "now"}}), "`set` changes `time`"),
+            ("a", json!({"parts": all, "set": {"time": "now"}}), "the task changes `time`"),
             ("a", json!({"parts": [{"validators": []}]}), "does not say whether"),
             ("a", json!({"parts": parts(&mut harness, "a x")}), "different genesis files"),
             (
@@ -324,6 +324,13 @@ mod tests {
         }
         assert_eq!(harness.read("a"), genesis);
         let replace = arguments("a", &json!({"parts": all, "replace": true}));
+        assert!(harness.expect_failure(&MODULE, replace).contains("would ignore the new genesis"));
+
+        for node in ["a.db", "b.db"] {
+            std::fs::remove_file(harness.path(node)).unwrap();
+        }
+        let replace =
+            arguments("a", &json!({"parts": parts(&mut harness, "a b c"), "replace": true}));
         let (_, changes) = harness.assert_converges(&MODULE, replace);
         assert_eq!(changes.iter().find_map(Destruction::of_change), Some(Destruction::Replacement));
         assert!(harness.read("a").unwrap().contains("\"c\""));
@@ -354,19 +361,18 @@ mod tests {
             let (own, changes) = harness.apply(&MODULE, arguments("a", &own));
             assert!(changes.is_empty());
             let parts = [json_numbers::from_value(&Value::from(own.returns))];
-            harness.apply(&MODULE, arguments("a", &json!({"parts": parts, "merge": []})));
+            let merge = json!({"parts": parts, "merge": [], "replace": !is_started});
+            harness.apply(&MODULE, arguments("a", &merge));
             assert!(harness.read("a").unwrap().contains(&format!("\"limit\": {expected}")));
         }
     }
 
     #[test]
-    fn without_data_a_second_merge_warns() {
+    fn without_data_a_second_merge_must_agree() {
         let mut harness = ModuleHarness::new();
         harness.write("g", json!({"validators": ["a"]}).to_string());
-        for (other, is_new_chain) in [("b", false), ("b", false), ("c", true)] {
-            let parts = json!([{"validators": ["a"]}, {"validators": [other]}]);
-            harness.apply(&MODULE, json!({"path": "/scratch/g", "parts": parts}));
-            assert_eq!(harness.host.take_warnings().concat().contains("new chain"), is_new_chain);
-        }
+        let merge = |other: &str| json!({"path": "/scratch/g", "parts": [{"validators": ["a"]}, {"validators": [other]}]});
+        harness.assert_converges(&MODULE, merge("b"));
+        assert!(harness.expect_failure(&MODULE, merge("c")).contains("would change"));
     }
 }
