@@ -1,6 +1,7 @@
 //! Starts a machine's QEMU process, and waits until the machine accepts a login.
 
 use crate::accelerator::{Accelerator, emulation_warning};
+use crate::console::Console;
 use crate::error::{io_error, log_tail};
 use crate::progress::Progress;
 use crate::qemu::{CONSOLE_LOG, Qemu};
@@ -10,6 +11,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::json;
 use std::fs::File;
 use std::process::Stdio;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 const LOGIN_LOG: &str = "ssh.log";
@@ -64,13 +66,24 @@ pub(crate) fn start(
     Err(Box::new((*error).note(format!("while starting machine `{}`", instance.name()))))
 }
 
+/// How the wait for a machine ended, if the machine did not fail.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Boot {
+    Ready,
+    /// Another guest has panicked, so the command fails without waiting for this one.
+    Abandoned,
+}
+
 /// Waits until a login succeeds with the pre-generated keys. cloud-init has then configured the
 /// user and the network. If the machine declares `cloud_init`, also waits until that is applied.
+///
+/// `any_panicked` is shared by the machines that boot together.
 pub(crate) fn wait_for_login(
     instance: &Instance,
     accelerator: Accelerator,
     timeout: Option<Duration>,
-) -> Result<()> {
+    any_panicked: &AtomicBool,
+) -> Result<Boot> {
     // QEMU accepts a connection even while the guest has no network, and then retries only rarely.
     // Short attempts notice the guest sooner, but an emulated SSH server is slow to respond.
     let (default_timeout, connect_timeout) = match accelerator {
@@ -82,18 +95,26 @@ pub(crate) fn wait_for_login(
     let timeout = timeout.unwrap_or(default_timeout);
     let deadline = Instant::now() + timeout;
     let log = |file: &str, lines: usize| log_tail(&instance.directory.join(file), lines);
+    let mut console = Console::open(instance.directory.join(CONSOLE_LOG))?;
     let mut has_logged_in = false;
     let failure = loop {
         let failure = |why: &str| {
             Diagnostic::new(Kind::Unreachable, format!("machine `{}` {why}", instance.name()))
         };
-        if run_remote(instance, "true", connect_timeout, deadline)? == Some(0) {
+        // `ssh` does not notice that the guest has halted.
+        let mut should_stop = || {
+            Ok(Instant::now() > deadline
+                || interrupt::check().is_err()
+                || any_panicked.load(Ordering::Relaxed)
+                || console.fatal_panic()?.is_some())
+        };
+        if run_remote(instance, "true", connect_timeout, &mut should_stop)? == Some(0) {
             if instance.record.spec.cloud_init.is_none() {
-                return Ok(());
+                return Ok(Boot::Ready);
             }
             has_logged_in = true;
-            match run_remote(instance, CLOUD_INIT_WAIT, SLOW_CONNECT_TIMEOUT, deadline)? {
-                Some(0 | CLOUD_INIT_WARNINGS) => return Ok(()),
+            match run_remote(instance, CLOUD_INIT_WAIT, SLOW_CONNECT_TIMEOUT, &mut should_stop)? {
+                Some(0 | CLOUD_INIT_WARNINGS) => return Ok(Boot::Ready),
                 // The cloud-config may reboot the machine.
                 None | Some(SSH_FAILED) => {}
                 Some(_) => {
@@ -104,6 +125,13 @@ pub(crate) fn wait_for_login(
             }
         }
         interrupt::check()?;
+        if let Some(reason) = console.fatal_panic()? {
+            any_panicked.store(true, Ordering::Relaxed);
+            break failure("had a kernel panic").note(reason);
+        }
+        if any_panicked.load(Ordering::Relaxed) {
+            return Ok(Boot::Abandoned);
+        }
         if !instance.is_running()? {
             let mut error = failure("stopped while booting")
                 .note(format!("QEMU's log: {}", log(process::LOG_FILE, 5)));
@@ -144,30 +172,29 @@ pub(crate) fn wait_for_login(
 }
 
 /// Logs in once to run `remote_command`, and returns the exit code of `ssh`. Kills `ssh` and returns
-/// `None` at the deadline or after an interrupt.
+/// `None` as soon as `should_stop` returns true.
 fn run_remote(
     instance: &Instance,
     remote_command: &str,
     connect_timeout: &str,
-    deadline: Instant,
+    should_stop: &mut impl FnMut() -> Result<bool>,
 ) -> Result<Option<i32>> {
     let path = instance.directory.join(LOGIN_LOG);
     let log = File::create(&path).map_err(io_error("create", &path))?;
     let mut command = instance.ssh_command(&["BatchMode=yes", connect_timeout]);
     command.arg(remote_command).stdin(Stdio::null());
     command.stdout(log.try_clone().map_err(io_error("open", &path))?).stderr(log);
-    let mut attempt = || -> std::io::Result<Option<i32>> {
-        let mut child = command.spawn()?;
-        loop {
-            if let Some(status) = child.try_wait()? {
-                return Ok(status.code());
-            }
-            if Instant::now() > deadline || interrupt::check().is_err() {
-                child.kill()?;
-                return child.wait().map(|_| None);
-            }
-            std::thread::sleep(process::POLL_INTERVAL);
+    let program = std::path::Path::new("ssh");
+    let mut child = command.spawn().map_err(io_error("run", program))?;
+    loop {
+        if let Some(status) = child.try_wait().map_err(io_error("wait for", program))? {
+            return Ok(status.code());
         }
-    };
-    attempt().map_err(io_error("run", std::path::Path::new("ssh")))
+        let stop = should_stop();
+        if !matches!(stop, Ok(false)) {
+            child.kill().and_then(|()| child.wait()).map_err(io_error("stop", program))?;
+            return stop.map(|_| None);
+        }
+        std::thread::sleep(process::POLL_INTERVAL);
+    }
 }

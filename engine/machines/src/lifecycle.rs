@@ -1,6 +1,7 @@
 //! Applies plans and stops machines.
 
 use crate::accelerator::{Accelerator, emulation_warning};
+use crate::boot::Boot;
 use crate::declaration::{Cluster, Machine};
 use crate::error::system_error;
 use crate::images::{Cache, Image};
@@ -10,12 +11,13 @@ use crate::progress::Progress;
 use crate::qemu::Qemu;
 use crate::spec::{Arch, GIB};
 use crate::state::{Instance, Lock, RECORD_VERSION, Record, Store};
-use crate::{boot, disks, host_names, network, process, resources, seed, ssh};
+use crate::{boot, disks, host_names, network, probe, process, resources, seed, ssh};
 use language::diagnostic::{Diagnostic, Result};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
@@ -57,6 +59,7 @@ impl Plan<'_> {
             emulators: BTreeMap::new(),
             images: Vec::new(),
             booting: Vec::new(),
+            abandoned: Vec::new(),
         };
         let mut errors = run.execute().err().unwrap_or_default();
         // A plan that only removes machines runs to its end, because it may be the cleanup itself.
@@ -86,6 +89,8 @@ struct Run<'a> {
     images: Vec<(&'a Image, PathBuf)>,
     /// The machines that this run has begun to boot and that have not accepted a login yet.
     booting: Vec<(Action, &'a Machine)>,
+    /// The names of the booting machines that were not awaited, because another guest panicked.
+    abandoned: Vec<String>,
 }
 
 impl<'a> Run<'a> {
@@ -144,10 +149,7 @@ impl<'a> Run<'a> {
     fn prepare(&mut self, to_boot: &[(Action, &'a Machine)]) -> Result<()> {
         for (_, machine) in to_boot {
             if let Entry::Vacant(entry) = self.emulators.entry(machine.spec.arch) {
-                let emulator = entry.insert(Qemu::find(machine.spec.arch)?);
-                if emulator.accelerator == Accelerator::Tcg && !emulator.is_forced {
-                    self.progress.warn(&emulation_warning(machine.spec.arch));
-                }
+                entry.insert(choose_qemu(machine.spec.arch, &self.progress)?);
             }
         }
         for &(action, machine) in to_boot {
@@ -229,18 +231,21 @@ impl<'a> Run<'a> {
     }
 
     /// Waits for all booting machines in parallel, and returns an error for each one that fails.
+    /// A kernel panic ends the wait for all of them.
     fn wait(&mut self) -> Result<(), Vec<Diagnostic>> {
         let started_at = Instant::now();
         let mut pending: Vec<&'a Machine> =
             self.booting.iter().map(|(_, machine)| *machine).collect();
-        let (mut ready, mut errors) = (Vec::new(), Vec::new());
-        let run = &*self;
+        let (mut ready, mut abandoned, mut errors) = (Vec::new(), Vec::new(), Vec::new());
+        let (run, any_panicked) = (&*self, &AtomicBool::new(false));
         std::thread::scope(|scope| {
             let (sender, receiver) = std::sync::mpsc::channel();
             for machine in pending.iter().copied() {
                 let sender = sender.clone();
                 // The receiver outlives the threads, so sending cannot fail.
-                scope.spawn(move || sender.send((machine, run.wait_for(machine))).is_ok());
+                scope.spawn(move || {
+                    sender.send((machine, run.wait_for(machine, any_panicked))).is_ok()
+                });
             }
             drop(sender);
             loop {
@@ -254,7 +259,8 @@ impl<'a> Run<'a> {
                 };
                 pending.retain(|other| other.name != machine.name);
                 match result {
-                    Ok(()) => {
+                    Ok(Boot::Abandoned) => abandoned.push(machine.name.clone()),
+                    Ok(Boot::Ready) => {
                         let seconds = started_at.elapsed().as_secs_f64();
                         run.progress
                             .println(&format!("{}: ready after {seconds:.1}s", machine.name));
@@ -264,29 +270,35 @@ impl<'a> Run<'a> {
                 }
             }
         });
+        self.abandoned = abandoned;
         self.booting.retain(|(_, machine)| !ready.contains(&machine.name));
         if errors.is_empty() { Ok(()) } else { Err(errors) }
     }
 
     /// Waits until a machine accepts a login, and records that it is ready.
-    fn wait_for(&self, machine: &Machine) -> Result<()> {
+    fn wait_for(&self, machine: &Machine, any_panicked: &AtomicBool) -> Result<Boot> {
         let mut instance = self.instance(&machine.name)?;
         let emulator = self.emulators.get(&machine.spec.arch);
         let accelerator = emulator.map_or(Accelerator::Tcg, |emulator| emulator.accelerator);
-        boot::wait_for_login(&instance, accelerator, machine.boot_timeout)?;
-        instance.record.ready = true;
-        instance.save()
+        let boot =
+            boot::wait_for_login(&instance, accelerator, machine.boot_timeout, any_panicked)?;
+        if boot == Boot::Ready {
+            instance.record.ready = true;
+            instance.save()?;
+        }
+        Ok(boot)
     }
 
     /// Stops the machines that this run started but did not finish booting, and an unused network.
-    /// After an interruption, new machines are also removed.
+    /// A new machine whose boot was cut short is removed, because cloud-init would not repeat its steps.
     fn clean_up(&self, is_interrupted: bool) -> Vec<Diagnostic> {
         let mut results = Vec::new();
         for (action, machine) in
             self.booting.iter().filter(|(action, _)| *action != Action::Reconnect)
         {
             results.push(self.instance(&machine.name).and_then(|instance| {
-                if is_interrupted && action.creates_disks() {
+                let is_cut_short = is_interrupted || self.abandoned.contains(&machine.name);
+                if is_cut_short && action.creates_disks() {
                     return self.remove(&instance);
                 }
                 process::quit(&instance.directory)?;
@@ -297,6 +309,24 @@ impl<'a> Run<'a> {
         results.push(network::stop_if_unused(self.plan.store));
         results.into_iter().filter_map(|result| result.err().map(|error| *error)).collect()
     }
+}
+
+/// Finds QEMU, and selects emulation with a warning if no hypervisor works.
+fn choose_qemu(arch: Arch, progress: &Progress) -> Result<Qemu> {
+    let mut qemu = Qemu::find(arch)?;
+    if qemu.is_forced {
+        return Ok(qemu);
+    }
+    if qemu.accelerator == Accelerator::Tcg {
+        progress.warn(&emulation_warning(arch));
+    } else if qemu.accelerator == Accelerator::Kvm && arch == Arch::Amd64 {
+        progress.set_status("testing KVM");
+        if let Some(problem) = probe::find_kvm_problem(&qemu.program)? {
+            progress.warn(&emulation_warning(arch).note(problem));
+            qemu.accelerator = Accelerator::Tcg;
+        }
+    }
+    Ok(qemu)
 }
 
 /// Creates a machine's keys, seed and root disk.
@@ -319,11 +349,20 @@ fn create(lock: &Lock, machine: &Machine, cluster: &Cluster, image: &Path) -> Re
     })
 }
 
-/// Shuts the selected machines down and keeps their disks.
+/// How [`stop`] ends a machine.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StopMode {
+    /// The guest shuts down.
+    ShutDown,
+    /// The guest gets no notice, and loses the data that it has not written to its disks.
+    CutPower,
+}
+
+/// Stops the selected machines and keeps their disks.
 ///
 /// # Errors
 /// Fails if another process is changing the machines, or QEMU does not exit.
-pub fn stop(store: &Store, selection: &Selection) -> Result<Outcome> {
+pub fn stop(store: &Store, selection: &Selection, mode: StopMode) -> Result<Outcome> {
     let _interrupts = Interrupts::defer();
     let _lock = store.lock()?;
     let mut running = Vec::new();
@@ -332,9 +371,21 @@ pub fn stop(store: &Store, selection: &Selection) -> Result<Outcome> {
             running.push(instance);
         }
     }
-    let result = shut_down(running, &Progress::start());
+    let progress = Progress::start();
+    let result = match mode {
+        StopMode::ShutDown => shut_down(running, &progress),
+        StopMode::CutPower => cut_power(&running, &progress),
+    };
     network::stop_if_unused(store)?;
     if Interrupts::received() { Ok(Outcome::Interrupted) } else { result.map(|()| Outcome::Done) }
+}
+
+fn cut_power(running: &[Instance], progress: &Progress) -> Result<()> {
+    for instance in running {
+        process::quit(&instance.directory)?;
+        progress.println(&format!("{}: power cut", instance.name()));
+    }
+    Ok(())
 }
 
 /// Asks running guests to shut down, and cuts the power of those that do not do so in time.

@@ -1,6 +1,7 @@
 //! Tests that need neither QEMU nor a network.
 
 use crate::accelerator::{Accelerator, explain_kvm};
+use crate::console::find_fatal_panic;
 use crate::declaration::Cluster;
 use crate::images::{Cache, Checksum, Image, Location, listed_digest};
 use crate::plan::{Action, Plan, Selection};
@@ -400,4 +401,15 @@ fn a_console_log_is_shortened_and_has_no_escapes() {
     std::fs::write(log.path(), "first\r\n[\u{1b}[0;32mOK\u{1b}[0m] second\r\n\r\npanic\r\n")
         .unwrap();
     assert_eq!(error::log_tail(log.path(), 2), "[OK] second\npanic");
+}
+
+#[test]
+fn a_panic_is_fatal_if_the_guest_halts_or_keeps_panicking() {
+    let panic = "[    1.2] Kernel panic - not syncing: No working init found.\r\n";
+    let end = "[    1.3] ---[ end Kernel panic - not syncing: No working init found. ]---\r\n";
+    let reason = Some("No working init found.".to_owned());
+    assert_eq!(find_fatal_panic(&format!("{panic}Call Trace:\r\n{end}")), reason);
+    assert_eq!(find_fatal_panic(&panic.repeat(3)), reason);
+    assert_eq!(find_fatal_panic(&panic.repeat(2)), None);
+    assert_eq!(find_fatal_panic(&format!("{panic}{}", &end[..40])), None);
 }

@@ -12,7 +12,7 @@ use super::setup::options::InventoryOptions;
 use super::setup::session::Session;
 use inventory::Inventory;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, Kind};
-use machines::{Cluster, Instance, Interrupts, Machine, Outcome, Plan, Selection, Store};
+use machines::{Cluster, Instance, Interrupts, Machine, Outcome, Plan, Selection, StopMode, Store};
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -57,7 +57,13 @@ enum Command {
     /// Create and start machines, and remove those that are no longer declared
     Up(ChangeOptions),
     /// Shut machines down and keep their disks
-    Stop(InventoryOptions),
+    Stop {
+        /// Cut the power at once; the machines lose the data that is not yet on their disks
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        hosts: InventoryOptions,
+    },
     /// Log in to a machine, or run a command on it
     Ssh {
         #[command(flatten)]
@@ -103,7 +109,10 @@ impl Machines {
                 let scope = MachineScope::read(&options.hosts)?;
                 scope.apply(&scope.plans(Plan::reset)?, options.yes)
             }
-            Command::Stop(hosts) => MachineScope::read(hosts)?.stop(),
+            Command::Stop { force, hosts } => {
+                let mode = if *force { StopMode::CutPower } else { StopMode::ShutDown };
+                MachineScope::read(hosts)?.stop(mode)
+            }
             Command::Ssh { hosts, machine, command } => {
                 MachineScope::read(hosts)?.ssh(machine, command)
             }
@@ -270,9 +279,9 @@ impl MachineScope {
         Ok(EXIT_DONE)
     }
 
-    fn stop(&self) -> CommandResult {
+    fn stop(&self, mode: StopMode) -> CommandResult {
         for cluster in &self.clusters {
-            if machines::stop(&cluster.store, &self.selection)? == Outcome::Interrupted {
+            if machines::stop(&cluster.store, &self.selection, mode)? == Outcome::Interrupted {
                 return Ok(EXIT_INTERRUPTED);
             }
         }

@@ -10,18 +10,23 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 use tests::Program;
 use tests::checkout::Checkout;
 use tests::sandbox::Sandbox;
 
 const GREETING: &str = "There is no operating system.\n";
 
-/// Returns a disk that prints `GREETING` on the first serial port and halts.
-fn boot_disk() -> Vec<u8> {
+/// The first and the last line of a report by Linux 6.1.
+const PANIC: &str = "Kernel panic - not syncing: No working init found.\r\n\
+    ---[ end Kernel panic - not syncing: No working init found. ]---\r\n";
+
+/// Returns a disk that prints `text` on the first serial port and halts.
+fn boot_disk(text: &str) -> Vec<u8> {
     // mov dx, 0x3f8
     let mut disk = vec![0xba, 0xf8, 0x03];
     // mov al, BYTE; out dx, al
-    disk.extend(GREETING.bytes().flat_map(|byte| [0xb0, byte, 0xee]));
+    disk.extend(text.bytes().flat_map(|byte| [0xb0, byte, 0xee]));
     // cli; hlt
     disk.extend([0xfa, 0xf4]);
     disk.resize(510, 0);
@@ -39,12 +44,12 @@ impl Project {
     /// Declares the machines `vm-0` and `vm-1`.
     fn new(boot_timeout: u32) -> Project {
         let project = Project { sandbox: Sandbox::new(), checkout: Checkout::new() };
-        let digest = Sha256::digest(boot_disk());
+        let digest = Sha256::digest(boot_disk(GREETING));
         let inventory = format!(
             "plugin: machines\nmachines:\n  - {{name: vm, count: 2, arch: x86_64, memory: 128M, boot_timeout: {boot_timeout},\n     \
              image: {{path: disk.img, checksum: 'sha256:{digest:x}'}}, vars: {{ansible_connection: local}}}}\n"
         );
-        project.write("disk.img", boot_disk());
+        project.write("disk.img", boot_disk(GREETING));
         project.write("vms.yaml", inventory);
         project
     }
@@ -66,6 +71,13 @@ impl Project {
             .with_env("XDG_STATE_HOME", home.join("state"))
             .with_env("PATH", format!("{}:{}", root.display(), std::env::var("PATH").unwrap()));
         self.sandbox.unprivileged(program)
+    }
+
+    /// Returns a command for which `/dev/kvm` is the null device, whether or not this computer has KVM.
+    fn engine_with_mock_kvm(&self, command: &str) -> Program {
+        let script = r#"mount -t tmpfs none /dev && mknod -m 666 /dev/null c 1 3 &&
+            mknod -m 666 /dev/urandom c 1 9 && ln -s null /dev/kvm && exec "$@""#;
+        self.engine(command).wrapped_in(["unshare", "-m", "sh", "-c", script, "sh"])
     }
 
     /// Runs a command with emulation, and returns its output.
@@ -101,6 +113,46 @@ fn a_boot_timeout_shows_the_console_and_stops_the_machine() {
     assert_eq!(project.qemu_count(), 0);
     // The machine is kept, so that its logs can be read.
     assert!(project.run(0, "machines list").contains("stopped"));
+}
+
+#[test]
+#[ignore = "needs root and QEMU"]
+fn a_kernel_panic_fails_the_command_without_waiting_for_other_machines() {
+    let project = Project::new(120);
+    let disk = boot_disk(PANIC);
+    let digest = Sha256::digest(&disk);
+    project.write("panic.img", disk);
+    let inventory = std::fs::read_to_string(project.checkout.path("vms.yaml")).unwrap();
+    project.write(
+        "vms.yaml",
+        format!(
+            "{inventory}  - {{name: broken, arch: x86_64, memory: 128M, boot_timeout: 120,\n     \
+             image: {{path: panic.img, checksum: 'sha256:{digest:x}'}}}}\n"
+        ),
+    );
+    // A login to a halted guest does not end by itself.
+    project.write("ssh", "#!/bin/sh\nexec sleep 600\n");
+    let started_at = Instant::now();
+    let error = project.run(4, "machines up --limit vm-0,broken");
+    assert!(started_at.elapsed() < Duration::from_secs(100), "{error}");
+    assert!(error.contains("machine `broken` had a kernel panic"), "{error}");
+    assert!(error.contains("---[ end Kernel panic"), "{error}");
+    assert!(error.contains("broken: stopped") && error.contains("vm-0: removed"), "{error}");
+    assert_eq!(project.qemu_count(), 0);
+}
+
+#[test]
+#[ignore = "needs root and QEMU"]
+fn a_forced_stop_cuts_the_power_and_keeps_the_machine() {
+    let project = Project::new(60);
+    project.accept_logins();
+    project.run(0, "machines up");
+    let key = project.host_key("vm-0");
+    // These guests ignore the power button.
+    assert_eq!(project.run(0, "machines stop --force --limit vm-0"), "vm-0: power cut\n");
+    assert_eq!(project.qemu_count(), 2);
+    assert!(project.run(0, "machines up").contains("1 to start"));
+    assert_eq!(project.host_key("vm-0"), key);
 }
 
 #[test]
@@ -149,14 +201,40 @@ fn a_hypervisor_that_does_not_work_falls_back_to_emulation() {
     let project = Project::new(60);
     project.accept_logins();
     // The device can be opened, but QEMU cannot use it.
-    let mock_kvm = r#"[ ! -e /dev/kvm ] || mount --bind /dev/null /dev/kvm && exec "$@""#;
-    let up =
-        || project.engine("machines up").wrapped_in(["unshare", "-m", "sh", "-c", mock_kvm, "sh"]);
+    let up = || project.engine_with_mock_kvm("machines up");
     let forced = up().with_env("ENGINE_ACCELERATOR", "kvm").run().expect_exit(1);
     assert!(forced.err.contains("QEMU failed to start"), "{}", forced.err);
     let warned = up().run().expect_exit(0);
     assert_eq!(warned.err.matches("machines are emulated").count(), 1, "{}", warned.err);
     assert_eq!(project.qemu_count(), 3);
+}
+
+#[test]
+#[ignore = "needs root and QEMU"]
+fn kvm_is_used_only_if_its_guests_make_progress() {
+    for (option, hangs) in [("-S", true), ("", false)] {
+        let project = Project::new(60);
+        project.accept_logins();
+        // This QEMU imitates KVM by emulation. With `-S`, it never starts the guest's processor.
+        let mock = format!(
+            r#"#!/bin/sh
+            echo "$*" >arguments
+            for argument; do
+                shift
+                case $argument in
+                    kvm) set -- "$@" tcg {option} ;;
+                    host) set -- "$@" qemu64 ;;
+                    *) set -- "$@" "$argument" ;;
+                esac
+            done
+            PATH=${{PATH#*:}} exec qemu-system-x86_64 "$@""#
+        );
+        project.write("qemu-system-x86_64", mock);
+        let up = project.engine_with_mock_kvm("machines up --limit vm-0").run().expect_exit(0);
+        assert_eq!(up.err.contains("a test guest did not finish"), hangs, "{}", up.err);
+        let arguments = std::fs::read_to_string(project.stores()[0].join("vm-0/arguments"));
+        assert_eq!(arguments.unwrap().contains("-accel tcg"), hangs);
+    }
 }
 
 #[test]
