@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use super::cluster::{expect_refused, unreachable_inventory};
+use std::net::TcpStream;
 use std::time::{Duration, Instant};
 use tests::checkout::Checkout;
 use tests::hosts::SERVICE_PACKAGES;
@@ -294,6 +295,9 @@ fn three_servers_become_a_cluster_that_survives_one() {
     // Reads go to the primary, which accepts the clients of every Pgpool.
     assert_eq!(cluster.query(1, "PGPOOL SHOW load_balance_mode"), "off");
     assert_eq!(cluster.query(1, "SHOW max_connections"), "320");
+    let members = [0, 1, 2].map(|index| cluster.hosts.address(index)).join(",");
+    let volume = cluster.hosts.sh(1, "gluster volume info shared");
+    assert!(volume.contains(&format!("auth.allow: {members}\n")), "{volume}");
     cluster.hosts.sh(1, "echo file >/mnt/shared/word");
     (0..3).for_each(|index| assert_eq!(cluster.page(index), "one\nfile\n\n"));
     let keys = "sha256sum /mnt/shared/var/secret_key /mnt/shared/ssl/server.key /mnt/shared/ssl/server.crt";
@@ -450,6 +454,85 @@ fn three_servers_become_a_cluster_that_survives_one() {
             "a port stayed open"
         );
     }
+}
+
+/// Runs a statement on a host's own PostgreSQL, and returns its output or its error.
+fn query_locally(cluster: &Cluster, index: usize, sql: &str) -> String {
+    let psql = "cd /; timeout 15 setpriv --reuid postgres psql -p 5433 app -Atqc";
+    cluster.hosts.sh(index, &format!("{psql} \"{sql}\" 2>&1 || echo \"exit $?\"")).trim().to_owned()
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_failover_loses_no_acknowledged_write() {
+    let hosts = Hosts::for_test(3, &SERVICE_PACKAGES);
+    let cluster = Cluster { hosts, checkout: Checkout::new() };
+    let hosts = &cluster.hosts;
+    std::fs::write(cluster.checkout.home().join("password"), "vault\n").unwrap();
+    std::fs::write(
+        cluster.checkout.path("playbooks/swarm/site.yaml"),
+        include_str!("swarm/database.yaml"),
+    )
+    .unwrap();
+    cluster.write_inventory(3, "");
+    cluster.converge(&[]);
+    cluster.expect_written(1, "first");
+    let plan = cluster.plan(3, &["-e", "postgres_version=16"]);
+    expect_refused(&plan, "swarm-0", "postgres_version cannot change");
+
+    // No firewall runs, and only the members can connect.
+    for port in [5433, 9898, 9999] {
+        let address = format!("{}:{port}", hosts.address(0)).parse().unwrap();
+        assert!(TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_err(), "{port}");
+        hosts.sh(1, &format!("bash -c ': </dev/tcp/{}/{port}'", hosts.address(0)));
+    }
+
+    // A setting that PostgreSQL rejects reaches only one standby.
+    let broken = ["-e", r#"{"postgres_settings": {"unknown": 1}, "cluster_timeout": 3}"#];
+    cluster.engine(&["apply", "--yes"], "site.yaml", &broken).expect_exit(3);
+    for index in [0, 2] {
+        hosts.sh(index, "! grep unknown /etc/postgresql/15/main/conf.d/server.conf");
+    }
+    cluster.converge(&[]);
+
+    // Pgpool prefers swarm-1, but only swarm-2 receives the last write.
+    let sender = "SELECT pid FROM pg_stat_replication WHERE application_name = 'swarm-1'";
+    let sender = query_locally(&cluster, 0, sender);
+    hosts.sh(0, &format!("kill -STOP {sender}"));
+    assert_eq!(query_locally(&cluster, 0, "CREATE TABLE kept AS SELECT 'acknowledged'"), "");
+    hosts.sh(0, "systemctl stop postgresql-fence");
+    hosts.unplug(0).unwrap();
+    cluster.expect_written(2, "promoted");
+    assert_eq!(query_locally(&cluster, 2, "SELECT pg_is_in_recovery()"), "f");
+    assert_eq!(query_locally(&cluster, 2, "TABLE kept"), "acknowledged");
+
+    // The former primary is back and not yet fenced, but cannot complete a commit.
+    hosts.plug(0).unwrap();
+    hosts.sh(0, &format!("kill -CONT {sender}"));
+    assert_eq!(query_locally(&cluster, 0, "CREATE TABLE lost ()"), "exit 124");
+
+    // With every server stopped, an apply starts the last primary, and not the first.
+    (0..3).for_each(|index| drop(hosts.sh(index, "systemctl stop pgpool2")));
+    (0..3).for_each(|index| {
+        drop(hosts.sh(index, "pg_ctlcluster -m immediate --skip-systemctl-redirect 15 main stop"))
+    });
+    cluster.converge(&[]);
+    cluster.expect_written(0, "restarted");
+    assert_eq!(query_locally(&cluster, 0, "TABLE kept"), "acknowledged");
+
+    // One standby of two may lack the last write, so it is not promoted. An apply repairs the cluster.
+    hosts.sh(1, "systemctl stop postgresql@15-main");
+    hosts.sh(2, "systemctl stop postgresql@15-main");
+    let log = |index| hosts.sh(index, "journalctl -u pgpool2 -n 2000");
+    let has_refused = || (0..3).any(|index| log(index).contains("No standby is promoted"));
+    assert!(
+        poll_for(Duration::from_secs(90), || has_refused().then_some(())).is_some(),
+        "{}",
+        log(0)
+    );
+    assert_eq!(query_locally(&cluster, 0, "SELECT pg_is_in_recovery()"), "t");
+    cluster.converge(&[]);
+    cluster.expect_written(0, "repaired");
 }
 
 #[test]

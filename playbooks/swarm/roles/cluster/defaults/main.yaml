@@ -11,7 +11,7 @@ cluster_keepers: "{{ groups['swarm'][:3] }}"
 # The secret from which the components' internal passwords are derived.
 cluster_secret: "{{ undef(hint='set cluster_secret to a long random string, encrypted by `engine vault encrypt-string`') }}"
 
-# Open ports in the hosts' firewalls. Internal ports are opened only to the other cluster hosts.
+# Open the ports, and restrict the internal ones to the cluster's hosts, even if no firewall runs.
 cluster_firewall: true
 
 # Package repositories for RHEL-family systems, as `yum_repository` arguments; [] if they are already configured.
@@ -32,7 +32,7 @@ swarm_gateway: 172.30.0.1
 # The mount point of the shared files on every host.
 gluster_mount: /mnt/shared
 
-# PostgreSQL's version.
+# PostgreSQL's version: 15 or later. It cannot change after the first apply.
 postgres_version: 15
 
 # The application's database, its owner, and the servers' port.

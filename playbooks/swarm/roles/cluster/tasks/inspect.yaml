@@ -9,6 +9,14 @@
   any_errors_fatal: true
   when: "'max_connections' in postgres_settings"
 
+# Earlier versions let only a superuser change the primary that a standby follows.
+- name: Check that Pgpool can fail over this version of PostgreSQL
+  assert:
+    that: postgres_version | int >= 15
+    fail_msg: postgres_version must be 15 or later
+    quiet: true
+  any_errors_fatal: true
+
 - name: Inspect the current state
   include_role:
     name: "{{ cluster_part }}"
@@ -32,3 +40,8 @@
     name: postgres
     tasks_from: require_primary
   when: cluster_missing_keepers | length == 0
+
+- name: Check that the primary has the latest data
+  include_role:
+    name: postgres
+    tasks_from: require_latest

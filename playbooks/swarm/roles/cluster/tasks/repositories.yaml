@@ -1,3 +1,8 @@
+- name: Look for nft
+  stat:
+    path: /usr/sbin/nft
+  register: cluster_nft
+
 # Debian's cloud images have no package lists.
 - name: Look for package lists
   find:
@@ -48,3 +53,10 @@
     no_extra_spaces: true
     mode: "0644"
   loop: "{{ cluster_crb.files | default([]) | map(attribute='path') | list }}"
+
+# It restricts the ports on a host without a firewall.
+- name: Install nft
+  package:
+    name: nftables
+    state: present
+  when: cluster_needs_nft

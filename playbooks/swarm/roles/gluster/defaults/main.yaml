@@ -6,7 +6,7 @@ gluster_client_package: "{{ cluster_system.gluster_client }}"
 gluster_volume: shared
 gluster_brick: /var/lib/shared
 
-# Volume options for `gluster volume set`.
+# Volume options for `gluster volume set`. Unless it is set here, `auth.allow` lists the cluster's hosts.
 gluster_volume_options:
   network.ping-timeout: "10"
 

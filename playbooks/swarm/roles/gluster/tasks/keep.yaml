@@ -48,7 +48,8 @@
     cluster: "{{ gluster_servers }}"
     bricks: "{{ gluster_brick }}"
     replicas: "{{ gluster_servers | length }}"
-    options: "{{ gluster_volume_options }}"
+    # The volume holds the application's keys, and any address may mount it by default.
+    options: "{{ {'auth.allow': cluster_addresses.values() | join(',')} | combine(gluster_volume_options) }}"
     force: true
     state: present
   # The other peers take a moment to discover each other after the probe.

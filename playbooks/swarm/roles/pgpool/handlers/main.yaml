@@ -3,3 +3,4 @@
     name: "{{ pgpool_unit }}"
     state: restarted
     daemon_reload: true
+  any_errors_fatal: true

@@ -5,3 +5,10 @@ pgpool_openings:
     sources: "{{ cluster_addresses.values() | list }}"
   - ports: ["{{ pgpool_port }}/tcp"]
     sources: "{{ cluster_addresses.values() | list + [swarm_bridge] + pgpool_clients }}"
+pgpool_members_digest: >-
+  {{ [cluster_hosts | map('extract', cluster_addresses) | list, cluster_keepers, cluster_secret,
+      [postgres_port, pgpool_port, pgpool_watchdog_port, pgpool_heartbeat_port] | map('int') | list] | to_json | hash('sha256') }}
+pgpool_joining: >-
+  {{ cluster_in_run | map('extract', hostvars) | selectattr('pgpool_members.changed') | map(attribute='inventory_hostname') | list }}
+pgpool_waves: "{{ ([pgpool_joining] if pgpool_joining else []) + cluster_in_run | reject('in', pgpool_joining) | batch(1) | list }}"
+pgpool_login: --host=127.0.0.1 --port={{ pgpool_pcp_port }} --username=pgpool --no-password

@@ -6,6 +6,7 @@
   service:
     name: "{{ postgres_unit }}"
     state: restarted
+  any_errors_fatal: true
   when: inventory_hostname == postgres_primary or postgres_standby.stat.exists
 
 - name: Reload PostgreSQL

@@ -20,6 +20,9 @@
   become: true
   become_user: postgres
 
+- name: Follow the primary
+  import_tasks: follow.yaml
+
 - name: Mark the server as a standby
   copy:
     content: ""

@@ -1,4 +1,4 @@
-# A standby follows the first server that accepts writes, so a former primary must not run.
+# A former primary cannot complete a commit, because no standby follows it. It must not run either, because it would serve stale data.
 - name: Install the check for a former primary
   template:
     src: check-timeline.sh.j2

@@ -39,35 +39,15 @@
     mode: "0644"
   notify: Reload PostgreSQL
 
-- name: Fence former primaries
-  import_tasks: fence.yaml
+- name: Follow the primary
+  import_tasks: follow.yaml
+  when: inventory_hostname != postgres_primary and postgres_standby.stat.exists
 
-# This precedes server.conf, because the next run takes a server with that file and without standby.signal for a primary.
-- name: Check that there is a primary to copy
-  assert:
-    that: postgres_primary in ansible_play_hosts or hostvars[postgres_primary].postgres_seat.writes
-    fail_msg: the primary {{ postgres_primary }} failed before PostgreSQL was started there. Fix the failure and apply again
-    quiet: true
-  when: inventory_hostname != postgres_primary and not postgres_standby.stat.exists
-
-- name: Write the server's settings
-  template:
-    src: server.conf.j2
-    dest: "{{ postgres_etc }}/conf.d/server.conf"
-    owner: postgres
-    group: postgres
-    mode: "0644"
-  notify: Restart PostgreSQL
-
-- name: Use the new settings
-  meta: flush_handlers
-
-- name: Run the server that takes writes
-  service:
-    name: "{{ postgres_unit }}"
-    state: started
-    enabled: "{{ cluster_system.postgres_enabled | default(omit) }}"
-  when: inventory_hostname == postgres_primary
+- name: Configure the servers one at a time
+  include_tasks: configure.yaml
+  loop: "{{ postgres_turns }}"
+  loop_control:
+    loop_var: postgres_turn
 
 - name: Create the roles and the database
   include_tasks: fill.yaml

@@ -13,7 +13,7 @@
     - name: Check whether the other servers accept writes
       postgresql_query:
         login_port: "{{ postgres_port }}"
-        query: SELECT NOT pg_is_in_recovery() AS writes, timeline_id AS timeline FROM pg_control_checkpoint()
+        query: SELECT NOT pg_is_in_recovery() AS writes
       become: true
       become_user: postgres
       loop: "{{ postgres_missing_files.results[::2] | selectattr('stat.exists') | map(attribute='item.0') | list }}"
@@ -22,13 +22,25 @@
       failed_when: false
       register: postgres_missing_answers
 
+    - name: List the promotions that the other servers have seen
+      find:
+        paths: "{{ postgres_data }}/pg_wal"
+        patterns: "*.history"
+      loop: "{{ postgres_missing_files.results[::2] | selectattr('stat.exists') | map(attribute='item.0') | list }}"
+      delegate_to: "{{ item }}"
+      run_once: true
+      register: postgres_missing_history
+
     - name: Record the state of the other servers
       set_fact:
         postgres_seat:
           host: "{{ item }}"
           led: "{{ postgres_files[0].stat.exists and not postgres_files[1].stat.exists }}"
           writes: "{{ postgres_row.writes | default(false) }}"
-          timeline: "{{ postgres_row.timeline | default(0) }}"
+          runs: "{{ postgres_row | length > 0 }}"
+          timeline: >-
+            {{ (postgres_missing_history.results | selectattr('item', 'equalto', item) | map(attribute='files') | flatten
+                | map(attribute='path') | map('basename') | list + ['00000001.history']) | max }}
           follows: "{{ postgres_files[1].stat.exists }}"
       vars:
         postgres_files: "{{ postgres_missing_files.results | selectattr('item.0', 'equalto', item) | list }}"

@@ -11,9 +11,11 @@ cluster_addresses: >-
   {%- endfor -%}
   {{ all }}
 cluster_keeps: "{{ inventory_hostname in cluster_keepers }}"
+cluster_needs_nft: "{{ cluster_firewall | bool and not cluster_nft.stat.exists }}"
 # The packages that the roles install on a Debian-family host.
 cluster_packages: >-
   {{ [swarm_package, gluster_client_package, pgpool_package, 'postgresql-client-' ~ postgres_version, 'openssl']
+     + (['nftables'] if cluster_needs_nft else [])
      + ([cluster_system.arping] if pgpool_virtual_ip else []) + ([gluster_package] + postgres_packages if cluster_keeps else []) }}
 cluster_in_run: "{{ cluster_hosts | select('in', ansible_play_hosts) | list }}"
 # Keepers that are not in this run, and those of them that can be inspected by delegation.

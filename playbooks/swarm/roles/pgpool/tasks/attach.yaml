@@ -1,0 +1,27 @@
+# Pgpool takes back the standbys of a primary by itself. If it has no primary, it searches for one only when a server is attached.
+- name: Repair a Pgpool that has no primary
+  environment:
+    PCPPASSFILE: "{{ pgpool_etc }}/pcp.pass"
+  block:
+    - name: Read Pgpool's status of the servers
+      command: pcp_node_info {{ pgpool_login }} --all
+      register: pgpool_status
+      check_mode: false
+      changed_when: false
+      failed_when: false
+
+    # The fields of a line are the address, port, status code, weight, status, actual status and role.
+    - name: Attach a server that Pgpool has given up on
+      command: pcp_attach_node {{ pgpool_login }} --node-id={{ (pgpool_servers | map('first') | list).index(pgpool_down | first) }}
+      register: pgpool_attached
+      until: pgpool_attached is succeeded
+      retries: "{{ cluster_timeout }}"
+      delay: 1
+      vars:
+        pgpool_servers: "{{ pgpool_status.stdout_lines | default([]) | map('split') | list }}"
+        pgpool_down: >-
+          {{ ([postgres_primary] + cluster_keepers | select('in', cluster_in_run) | list) | map('extract', cluster_addresses)
+             | select('in', pgpool_servers | selectattr('2', 'equalto', '3') | map('first') | list) | list }}
+      when:
+        - pgpool_down | length > 0
+        - pgpool_servers | rejectattr('2', 'equalto', '3') | selectattr('6', 'equalto', 'primary') | list | length == 0
