@@ -1,4 +1,16 @@
 # Deploys Jubatus on a ZooKeeper ensemble (groups `zookeeper` and `jubatus`); see README.md in this directory.
+
+# This comes first, because a plan cannot know which processes run after a package is installed.
+- name: Jubatus processes
+  hosts: jubatus
+  become: true
+  gather_facts: false
+  tasks:
+    - name: Find the processes that are not running
+      include_role:
+        name: jubatus
+        tasks_from: observe
+
 - name: ZooKeeper ensemble
   hosts: zookeeper
   become: true

@@ -11,6 +11,7 @@ use super::jubatus_client::Client;
 use serde_json::json;
 use stand_ins::release::copy_as;
 use std::collections::BTreeSet;
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::time::Duration;
 use tests::checkout::Checkout;
@@ -321,6 +322,42 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     let absent = ["-e", "jubatus_state=absent", "-e", "zookeeper_state=absent"];
     cluster.converge(&absent);
     cluster.expect_removed(4);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
+fn only_members_connect_and_a_broken_change_reaches_one_host() {
+    let cluster = Cluster::new(3);
+    let hosts = &cluster.hosts;
+    cluster.write_inventory(3, "");
+    cluster.converge(&[]);
+    let accepts = |port: u16| {
+        let address = format!("{}:{port}", hosts.address(0)).parse().unwrap();
+        TcpStream::connect_timeout(&address, Duration::from_secs(2)).is_ok()
+    };
+    assert_eq!([2181, 3888, 9199, 9190].map(accepts), [false, false, false, true]);
+    cluster.train(3, "kept");
+
+    let apply = |variable: &str| {
+        let options = ["-e", variable, "-e", "zookeeper_timeout=30 jubatus_timeout=15"];
+        cluster.engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], &options)
+    };
+    let count_hosts = |line: &str| {
+        (0..3).filter(|index| hosts.run(*index, line).unwrap().status.success()).count()
+    };
+    apply("zookeeper_heap=broken zookeeper_sync_limit=77").expect_exit(3);
+    assert_eq!(count_hosts("grep Xmxbroken /etc/systemd/system/zookeeper.service"), 1);
+    assert_eq!(count_hosts("grep syncLimit=77 /etc/zookeeper/conf/zoo.cfg"), 1);
+
+    std::fs::copy("/bin/false", cluster.programs().join("jubaclassifier")).unwrap();
+    apply(r#"{"jubatus_environment": {"RELEASE": "broken"}}"#).expect_exit(3);
+    assert_eq!(count_hosts("! /usr/local/bin/jubaclassifier --version"), 1);
+    assert_eq!(count_hosts("grep RELEASE=broken /etc/systemd/system/juba*.service"), 1);
+
+    let count_upgraded = cluster.upgrade_servers();
+    cluster.converge(&[]);
+    assert_eq!(count_hosts(count_upgraded), 3);
+    cluster.expect_model(3, &["kept"]);
 }
 
 #[test]

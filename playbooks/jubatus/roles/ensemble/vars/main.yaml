@@ -31,3 +31,24 @@ ensemble_members: >-
   {{ members }}
 
 ensemble_unresolved: "{{ ensemble_members | rejectattr('server') | map(attribute='host') | list }}"
+
+# The addresses of each group's hosts. Hosts that are marked as `absent` are included, because they take part until they are removed.
+ensemble_addresses: >-
+  {%- set addresses = {'zookeeper': [], 'jubatus': []} -%}
+  {%- for group in addresses -%}
+  {%- for member in groups[group] | default([]) | map('extract', hostvars) -%}
+  {%- set declared = member[group ~ '_address'] | default(member.private_ip) | default(member.ansible_host) | default(member.inventory_hostname) -%}
+  {%- set _ = addresses[group].append(member[group ~ '_seat'] | default(declared)) -%}
+  {%- endfor -%}
+  {%- endfor -%}
+  {{ addresses }}
+ensemble_ip_pattern: '[0-9.]+$|.*:'
+# The same, with each host name replaced by its IP addresses.
+ensemble_sources: >-
+  {%- set sources = {} -%}
+  {%- for group, addresses in ensemble_addresses.items() -%}
+  {%- set resolved = ensemble_resolved.results | default([]) | selectattr('item', 'in', addresses)
+                     | map(attribute='ansible_facts.getent_ahosts') | map('list') | flatten -%}
+  {%- set _ = sources.update({group: (addresses | select('match', ensemble_ip_pattern) | list + resolved) | unique | sort}) -%}
+  {%- endfor -%}
+  {{ sources }}

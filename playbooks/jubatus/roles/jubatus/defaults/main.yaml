@@ -37,8 +37,10 @@ jubatus_visor_port: 9198
 # The ensemble: `host:port,host:port`.
 jubatus_zookeeper: "{{ ensemble_members | map(attribute='client') | join(',') }}"
 
-# Open these ports in the host's firewall.
+# Restrict the ports of the servers and the supervisor to the cluster's hosts, even if no firewall runs.
 jubatus_firewall: true
+# The other addresses and networks that may connect to the proxy.
+jubatus_clients: [any]
 
 # Seconds to wait for the processes to register.
 jubatus_timeout: 60

@@ -8,10 +8,26 @@
     state: absent
   loop: "{{ jubatus_ports | map('regex_replace', '^', jubatus_server ~ '-' ~ jubatus_name ~ '-') | list + [jubatus_server ~ '_proxy'] }}"
 
+- name: Find the members' addresses
+  include_role:
+    name: ensemble
+    tasks_from: sources
+  when: jubatus_firewall | bool
+
 - name: Remove the supervisor
   import_tasks: remove_supervisor.yaml
 
-- name: Close the ports
+- name: Remove the members' access to the ports
+  firewall:
+    ports: "{{ item.ports }}"
+    sources: "{{ item.sources }}"
+    state: absent
+  loop: "{{ jubatus_openings }}"
+  loop_control:
+    label: "{{ item.ports | join(', ') }}"
+  when: jubatus_firewall | bool
+
+- name: Stop filtering the ports
   firewall:
     ports: "{{ jubatus_all_ports }}"
     state: absent

@@ -16,6 +16,12 @@
     quiet: true
   when: jubatus_state != 'absent'
 
+- name: List the addresses that the supervisors may use
+  setup:
+    gather_subset: ["!all", "!min", network]
+    filter: [ansible_all_ipv4_addresses]
+  when: jubatus_uses_jubactl and jubatus_firewall | bool
+
 # jubactl would start servers on a supervisor that is leaving.
 - name: Make the node {{ jubatus_state }}
   include_tasks: absent.yaml

@@ -17,12 +17,20 @@
     group: "{{ jubatus_user }}"
     mode: "0750"
 
-- name: Install the programs
+- name: Find the processes that are not running
+  include_tasks: observe.yaml
+  when: jubatus_idle_ports is not defined
+
+# A process that crashes would start with a new program or unit, so those of a working host change only in its turn.
+- name: Install the programs of the servers that are not running
+  import_tasks: programs.yaml
+  when: jubatus_idle_ports | length > 0
+
+- name: Install jubactl
   binary:
-    path: "{{ item }}"
-    src: "{{ jubatus_programs }}/{{ item | basename }}"
-  loop: "{{ jubatus_installed }}"
-  when: jubatus_programs | length > 0
+    path: "{{ jubatus_path }}/jubactl"
+    src: "{{ jubatus_programs }}/jubactl"
+  when: jubatus_programs | length > 0 and jubatus_uses_jubactl
 
 - name: Write the cluster's configuration
   copy:
@@ -39,9 +47,19 @@
     state: present
   run_once: true
 
+- name: Prepare to restrict the ports
+  include_role:
+    name: ensemble
+    tasks_from: firewall
+  when: jubatus_firewall | bool
+
 - name: Open the ports
   firewall:
-    ports: "{{ jubatus_all_ports }}"
+    ports: "{{ item.ports }}"
+    sources: "{{ item.sources }}"
+  loop: "{{ jubatus_openings }}"
+  loop_control:
+    label: "{{ item.ports | join(', ') }}"
   when: jubatus_firewall | bool
 
 # Restarting a supervisor ends the servers that it runs.
@@ -49,7 +67,7 @@
   import_tasks: supervisor_unit.yaml
   vars:
     jubatus_restart_now: "{{ jubatus_state == 'stopped' }}"
-  when: jubatus_uses_jubactl
+  when: jubatus_uses_jubactl and jubatus_idle_ports | length > 0
 
 - name: Remove a supervisor that is not used
   import_tasks: remove_supervisor.yaml
@@ -58,7 +76,7 @@
 - name: Start the servers that are not running
   import_tasks: server_units.yaml
   vars:
-    jubatus_unit_ports: "{{ jubatus_ports }}"
+    jubatus_unit_ports: "{{ jubatus_idle_ports }}"
     jubatus_restart_now: false
   when: not jubatus_uses_jubactl
 
@@ -78,21 +96,11 @@
     jubatus_must_listen: true
   when: jubatus_state == 'started' and not jubatus_uses_jubactl
 
-- name: Run the proxy under systemd
-  systemd_unit:
-    name: "{{ jubatus_server }}_proxy"
-    unit: "{{ jubatus_unit }}"
-    service:
-      User: "{{ jubatus_user }}"
-      Environment: "{{ jubatus_variables }}"
-      ExecStart: "{{ jubatus_path }}/{{ jubatus_server }}_proxy {{ jubatus_common }} --rpc-port {{ jubatus_proxy_port }}"
-      Restart: always
-      RestartSec: 1
-    install:
-      WantedBy: multi-user.target
-    ready_port: "{{ jubatus_proxy_port }}"
-    ready_host: "{{ jubatus_address }}"
-    ready_timeout: "{{ jubatus_timeout }}"
+- name: Run the proxies, one host at a time
+  include_tasks: proxy.yaml
+  loop: "{{ jubatus_members | map(attribute='inventory_hostname') | list }}"
+  loop_control:
+    loop_var: jubatus_proxy_turn
 
 # The hosts that are removed next may have the only other copies of the model.
 - name: Wait until the servers have the model

@@ -1,4 +1,8 @@
 # A server keeps its model in memory, and copies it from another server after a restart.
+- name: Check whether the programs have changed
+  import_tasks: programs.yaml
+  check_mode: true
+
 - name: Check whether the servers need a restart
   import_tasks: server_units.yaml
   vars:
@@ -17,7 +21,8 @@
 - name: List the ports of the outdated processes
   set_fact:
     jubatus_outdated: >-
-      {{ ([jubatus_visor_port] if jubatus_supervisor is changed else []) if jubatus_uses_jubactl
+      {{ jubatus_restartable_ports if jubatus_copied is changed
+         else ([jubatus_visor_port] if jubatus_supervisor is changed else []) if jubatus_uses_jubactl
          else jubatus_servers.results | select('changed') | map(attribute='item') | list }}
 
 - name: Check that the model survives a restart

@@ -25,6 +25,9 @@
       changed_when: false
       failed_when: false
 
+    - name: Install the new programs
+      import_tasks: programs.yaml
+
     - name: Apply the change
       import_tasks: server_units.yaml
       vars:

@@ -13,6 +13,9 @@
       delay: 1
       changed_when: false
 
+    - name: Install the new programs
+      import_tasks: programs.yaml
+
     - name: Apply the change
       import_tasks: supervisor_unit.yaml
       vars:

@@ -1,7 +1,18 @@
 jubatus_uses_jubactl: "{{ jubatus_launcher == 'jubactl' }}"
 # A supervisor gives its servers the 16 ports after its own, in rotation.
 jubatus_supervised_ports: "{{ range(jubatus_visor_port | int + 1, jubatus_visor_port | int + 17) | list }}"
-jubatus_all_ports: "{{ (jubatus_supervised_ports + [jubatus_visor_port] if jubatus_uses_jubactl else jubatus_ports) + [jubatus_proxy_port] }}"
+jubatus_member_ports: "{{ jubatus_supervised_ports + [jubatus_visor_port] if jubatus_uses_jubactl else jubatus_ports }}"
+jubatus_all_ports: "{{ jubatus_member_ports + [jubatus_proxy_port] }}"
+# A supervisor and its servers may use another of their host's addresses.
+jubatus_sources: >-
+  {{ (ensemble_sources.jubatus
+      + (ansible_play_hosts | map('extract', hostvars, 'ansible_facts') | map(attribute='all_ipv4_addresses', default=[]) | flatten
+         if jubatus_uses_jubactl else [])) | unique | sort }}
+jubatus_openings:
+  - ports: "{{ jubatus_member_ports }}"
+    sources: "{{ jubatus_sources }}"
+  - ports: ["{{ jubatus_proxy_port }}"]
+    sources: "{{ ['any'] if 'any' in jubatus_clients else jubatus_sources + jubatus_clients }}"
 # The registration that the playbook creates for a supervisor that has lost its own.
 jubatus_substitute: /jubatus/supervisors/{{ jubatus_address }}_{{ jubatus_visor_port }}
 jubatus_substitute_value: registered by the playbook

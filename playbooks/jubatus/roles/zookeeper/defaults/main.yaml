@@ -30,8 +30,10 @@ zookeeper_sync_limit: 5
 # The maximum Java heap size.
 zookeeper_heap: 256m
 
-# Open the server's ports in the host's firewall.
+# Restrict the server's ports to the cluster's hosts, even if no firewall runs.
 zookeeper_firewall: true
+# Other addresses and networks that may connect to the client port. A client can read and change all data.
+zookeeper_clients: []
 
 # Seconds to wait for the servers to elect a leader.
 zookeeper_timeout: 60

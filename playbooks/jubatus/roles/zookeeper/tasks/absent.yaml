@@ -3,7 +3,23 @@
     name: zookeeper
     state: absent
 
-- name: Close the ports
+- name: Find the members' addresses
+  include_role:
+    name: ensemble
+    tasks_from: sources
+  when: zookeeper_firewall | bool
+
+- name: Remove the members' access to the ports
+  firewall:
+    ports: "{{ item.ports }}"
+    sources: "{{ item.sources }}"
+    state: absent
+  loop: "{{ zookeeper_openings }}"
+  loop_control:
+    label: "{{ item.ports | join(', ') }}"
+  when: zookeeper_firewall | bool
+
+- name: Stop filtering the ports
   firewall:
     ports: "{{ zookeeper_ports }}"
     state: absent

@@ -57,46 +57,41 @@
     group: zookeeper
     mode: "0750"
 
-- name: Write the server ID
-  copy:
-    content: "{{ zookeeper_id }}\n"
-    dest: "{{ zookeeper_data }}/myid"
-    owner: zookeeper
-    group: zookeeper
-    mode: "0644"
-
-- name: Write zoo.cfg
-  template:
-    src: zoo.cfg.j2
-    dest: /etc/zookeeper/conf/zoo.cfg
-    mode: "0644"
+- name: Prepare to restrict the ports
+  include_role:
+    name: ensemble
+    tasks_from: firewall
+  when: zookeeper_firewall | bool
 
 - name: Open the server's ports
   firewall:
-    ports: "{{ zookeeper_ports }}"
+    ports: "{{ item.ports }}"
+    sources: "{{ item.sources }}"
+  loop: "{{ zookeeper_openings }}"
+  loop_control:
+    label: "{{ item.ports | join(', ') }}"
   when: zookeeper_firewall | bool
 
 # A server that is not in service has nothing to lose, and may need the restart to recover.
-- name: Run the server
-  import_tasks: unit.yaml
-  vars:
-    zookeeper_restart_now: "{{ zookeeper_mode_before not in ['leader', 'follower'] }}"
+- name: Configure a server that is not in service
+  import_tasks: configure.yaml
+  when: zookeeper_mode_before not in ['leader', 'follower']
 
 - name: Record whether the server was started
   set_fact:
     zookeeper_was_started: "{{ zookeeper_unit is changed }}"
 
 - name: Check whether the server needs a restart
-  import_tasks: unit.yaml
-  vars:
-    zookeeper_restart_now: true
+  import_tasks: configure.yaml
   check_mode: true
 
 - name: Decide whether to restart the server
   set_fact:
-    zookeeper_outdated: "{{ zookeeper_unit is changed }}"
-    zookeeper_is_outdated_leader: "{{ zookeeper_unit is changed and zookeeper_mode_before == 'leader' }}"
-    zookeeper_restarts: "{{ zookeeper_unit is changed or zookeeper_was_started }}"
+    zookeeper_outdated: "{{ zookeeper_differs }}"
+    zookeeper_is_outdated_leader: "{{ zookeeper_differs and zookeeper_mode_before == 'leader' }}"
+    zookeeper_restarts: "{{ zookeeper_differs or zookeeper_was_started }}"
+  vars:
+    zookeeper_differs: "{{ zookeeper_id_file is changed or zookeeper_settings_file is changed or zookeeper_unit is changed }}"
 
 # Jubatus servers exit, and so lose their model, if the ensemble has no leader for several seconds. The leader restarts last, because
 # servers with different member lists may be unable to elect another.

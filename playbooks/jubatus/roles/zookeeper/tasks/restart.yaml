@@ -16,9 +16,8 @@
       when: ensemble_inventory | length == groups['zookeeper'] | length
 
     - name: Apply the change
-      import_tasks: unit.yaml
+      import_tasks: configure.yaml
       vars:
-        zookeeper_restart_now: true
         zookeeper_must_serve: true
 
     - name: Wait until the restarted server is in service

@@ -1,6 +1,11 @@
 zookeeper_admin: http://127.0.0.1:{{ zookeeper_admin_port }}/commands/srvr
 zookeeper_serving_pattern: '"server_state" *: *"(leader|follower|standalone)"'
 zookeeper_ports: ["{{ zookeeper_client_port }}", "{{ zookeeper_peer_port }}", "{{ zookeeper_election_port }}"]
+zookeeper_openings:
+  - ports: ["{{ zookeeper_peer_port }}", "{{ zookeeper_election_port }}"]
+    sources: "{{ ensemble_sources.zookeeper }}"
+  - ports: ["{{ zookeeper_client_port }}"]
+    sources: "{{ (ensemble_sources.zookeeper + ensemble_sources.jubatus + zookeeper_clients) | unique }}"
 # Members that are excluded by --limit, unreachable or failed.
 zookeeper_missing: "{{ ensemble_members | map(attribute='host') | reject('in', ansible_play_hosts) | list }}"
 # The states (leader, follower, standalone) of the servers in this run.
