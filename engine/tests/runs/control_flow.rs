@@ -56,6 +56,18 @@ fn a_host_that_only_runs_always_has_left_the_play() {
 }
 
 #[test]
+fn a_failure_does_not_change_the_play_hosts_within_a_task() {
+    let tasks = "
+  - shell: echo {{ ansible_play_hosts | join }} >>{{ inventory_hostname }}
+    until: false
+    retries: \"{{ 1 if inventory_hostname == 'a' else 3 }}\"
+    delay: 1";
+    let project = project(&play(tasks), &[]);
+    project.run(3, APPLY);
+    assert_eq!(marks(&project), ["abc abc", "abc abc abc abc", "abc abc abc abc"]);
+}
+
+#[test]
 fn an_outer_rescue_counts_after_an_inner_always() {
     let tasks = "
   - block: [{block: [{fail: }], always: [{MARK(always)}]}]

@@ -117,6 +117,7 @@ pub(crate) fn step_scope(
 ) -> HostScope {
     let scope = HostScope::of_host(&run.fleet, host)
         .in_play(batch.instance.clone())
+        .with_frozen_play_hosts()
         .in_context(step.context.clone());
     let scope = scope.for_module(step.module());
     let failure = run.progress.failure_variables(host);

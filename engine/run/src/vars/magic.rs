@@ -297,11 +297,12 @@ fn play_variable(scope: &VariableSources, name: &str) -> Option<Binding> {
     if let Some(unknown) = scope.fleet.unknown_play_variable(name) {
         return Some(Binding::Value(unknown));
     }
+    let host_lists = || scope.play_hosts.clone().unwrap_or_else(|| play.host_lists());
     match name {
         "playbook_dir" => value_binding(absolute_path(&play.dir)),
-        "ansible_play_hosts_all" => Some(Binding::Value(play.host_lists().all)),
-        "ansible_play_batch" => Some(Binding::Value(play.host_lists().batch)),
-        "ansible_play_hosts" | "play_hosts" => Some(Binding::Value(play.host_lists().active)),
+        "ansible_play_hosts_all" => Some(Binding::Value(host_lists().all)),
+        "ansible_play_batch" => Some(Binding::Value(host_lists().batch)),
+        "ansible_play_hosts" | "play_hosts" => Some(Binding::Value(host_lists().active)),
         "ansible_play_name" => value_binding(play.name.as_str()),
         "role_names" | "ansible_play_role_names" => {
             list_binding(role_names(play, |r| !r.dependency))

@@ -1,8 +1,9 @@
 //! The scope of one task on one host. Resolves variables by precedence level.
 
 use super::{
-    Context, ExpectedEffects, Fleet, HostVariables, Origin, PendingView, PlayInstance,
-    RoleInstance, TaskResults, UncertainVariables, facts, last_definition, lock, magic, read,
+    Context, ExpectedEffects, Fleet, HostVariables, Origin, PendingView, PlayHostLists,
+    PlayInstance, RoleInstance, TaskResults, UncertainVariables, facts, last_definition, lock,
+    magic, read,
 };
 use inventory::merge;
 use language::template::{Binding, Scope, Scopes};
@@ -27,6 +28,8 @@ pub struct VariableSources {
     pub host: Option<Arc<HostVariables>>,
     /// The play, or `None` for `hostvars` of other hosts.
     pub play: Option<Arc<PlayInstance>>,
+    /// The play's hosts when the task started, or `None` to read the current ones.
+    pub play_hosts: Option<PlayHostLists>,
     /// The task's inherited context, if this is a task scope.
     pub context: Option<Arc<Context>>,
     /// Local variables, such as loop variables. Only extra variables override them.
@@ -60,6 +63,7 @@ impl HostScope {
             fleet: fleet.clone(),
             host: None,
             play: None,
+            play_hosts: None,
             context: None,
             locals: Arc::default(),
             results: None,
@@ -85,6 +89,13 @@ impl HostScope {
     #[must_use]
     pub(crate) fn in_play(self, play: Arc<PlayInstance>) -> HostScope {
         self.with(|levels| levels.play = Some(play))
+    }
+
+    /// Fixes `ansible_play_hosts` and `ansible_play_batch` at their current values, so that a host
+    /// that fails during a task does not change them for the retries and items of the others.
+    #[must_use]
+    pub(crate) fn with_frozen_play_hosts(self) -> HostScope {
+        self.with(|levels| levels.play_hosts = levels.play.as_ref().map(|play| play.host_lists()))
     }
 
     /// Adds a task's inherited context.
