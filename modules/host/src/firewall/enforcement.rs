@@ -213,7 +213,9 @@ fn edit_entries(
         let unblocked = if access.opens() { access.ports } else { access.rules };
         // Removing a wide rule is a way to leave only the sources of an earlier task.
         let is_restricted = |ports: &OpenPorts| {
-            let mut earlier = claims.iter().filter(|claim| claim.is_in_this_run);
+            let mut earlier = claims
+                .iter()
+                .filter(|claim| claim.is_in_this_run && !access.rules.contains(&claim.ports));
             access.state == PortState::Absent && earlier.any(|claim| claim.ports.overlaps(ports))
         };
         unblocked
