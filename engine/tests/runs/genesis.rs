@@ -59,6 +59,29 @@ fn undo_keeps_the_genesis_that_a_node_has_started_with() {
 }
 
 #[test]
+fn a_node_with_data_keeps_its_identity() {
+    let project = site(
+        "
+  - genesis: {path: @/g, founders: all, part: {chain_id: x}, merge: [], data: @/blocks, identity: [@/id], removal_hint: ask Ann}
+  - copy: {dest: '@/{{ item }}', content: '7'}
+    loop: [id, other]",
+    );
+    let existing = || ["g", "id", "other"].map(|name| project.path("out").join(name).exists());
+    project.run(0, APPLY);
+    project.write("out/blocks", "1");
+    let output = project.run(3, "undo --yes -i hosts site.yaml");
+    assert!(output.contains("To remove the member, ask Ann"), "{output}");
+    assert_eq!(existing(), [true; 3]);
+    project.run(0, "destroy --yes -i hosts site.yaml");
+    assert_eq!(existing(), [true, true, false]);
+
+    project.run(0, APPLY);
+    std::fs::remove_file(project.path("out/blocks")).unwrap();
+    project.run(0, "destroy --yes -i hosts site.yaml");
+    assert_eq!(existing(), [false; 3]);
+}
+
+#[test]
 fn a_finished_genesis_is_copied_and_then_kept() {
     const PUBLISHED: &str = r#"{"validators":   ["x", "y"]}"#;
     let checksum =

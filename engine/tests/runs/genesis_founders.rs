@@ -174,3 +174,26 @@ fn replace_fails_while_any_founder_has_data() {
     assert!(output.contains("would ignore the new genesis"), "{output}");
     assert_eq!(["a", "b", "c"].map(|host| validators(&project, host)), ["ab", "ab", "c"]);
 }
+
+#[test]
+fn founders_that_generate_no_file_give_a_part() {
+    let site = r#"
+- hosts: chain
+  gather_facts: false
+  tasks:
+    - genesis:
+        path: "{{ playbook_dir }}/{{ inventory_hostname }}.json"
+        founders: chain
+        part: {config: {chainId: "10"}, alloc: {}}
+        merge: []
+"#;
+    let project = Project::new(&[("site.yaml", site)]);
+    set_hosts(&project, &["a", "b"]);
+    deploy(&project, "");
+    // Equal parts are not mistaken for a running chain, which would be adopted as it is written.
+    assert!(project.lines("a.json").concat().contains(r#""chainId": 10"#));
+    project.write("site.yaml", site.replace("10", "11"));
+    set_hosts(&project, &["c", "a", "b"]);
+    deploy(&project, "");
+    assert_eq!(project.lines("c.json"), project.lines("a.json"));
+}

@@ -56,7 +56,7 @@ pub use records::{ledger, rollback};
 pub use rollback::RollbackState;
 pub use state::journal::load_or_create_key;
 pub use state::store::take_notices;
-pub use state_files::chains::AGREED_SUFFIX;
+pub use state_files::chains::{AGREED_SUFFIX, NodeData};
 pub use state_files::failed_attempts::{Attempt, AttemptKey};
 use std::borrow::Cow;
 use std::collections::HashMap;

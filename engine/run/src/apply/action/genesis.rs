@@ -39,12 +39,10 @@ pub(crate) async fn genesis(
         let args = with_own_part_if_started(ctx, scope, args).await?;
         return run_module(ctx, scope, "genesis", args).await;
     };
-    if ["parts", "part", "url"].iter().any(|name| args.contains_key(*name))
+    if ["parts", "url"].iter().any(|name| args.contains_key(*name))
         || args.get("state").and_then(Value::as_str) == Some("own")
     {
-        return Ok(ActionResult::failed(
-            "`founders` excludes `parts`, `part`, `url` and `state: own`",
-        ));
+        return Ok(ActionResult::failed("`founders` excludes `parts`, `url` and `state: own`"));
     }
     let founders = language::locks::read(&ctx.run.fleet.inventory).hosts_of(&group);
     if founders.is_empty() {

@@ -11,6 +11,7 @@ use crate::files::edit::crontabs::Crontab;
 use crate::files::{Content, DesiredPath, Entry, FileKind, encoding};
 use crate::firewall::{Backend, OpenPorts};
 use crate::services::systemd::Scope;
+use crate::state_files::chains::StartedNodes;
 use protocol::change::{Action, Change};
 use protocol::kind::{Kind, Mechanism};
 use protocol::model::resource::{FilePartKind, ResourceId};
@@ -49,10 +50,10 @@ pub(super) fn prepare(
     orphans: &[Orphan],
     removes_packages: bool,
 ) -> Result<Vec<RemovalStep>, ModuleError> {
-    let mut steps = Vec::new();
+    let (mut steps, started_nodes) = (Vec::new(), StartedNodes::read()?);
     for orphan in orphans {
         let retention = match &orphan.retention {
-            None => removal_check::check_orphan(host, orphan, removes_packages)?,
+            None => removal_check::check_orphan(host, orphan, removes_packages, &started_nodes)?,
             retention => retention.clone(),
         };
         steps.push(match (retention, orphan.entry.kind().mechanism()) {

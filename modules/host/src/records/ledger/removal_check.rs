@@ -1,4 +1,4 @@
-//! What undo, prune and destroy check before they remove a resource: that no installed package needs
+//! What undo, prune and destroy check before they remove a resource: that no installed package or node needs
 //! it, and that it is not the last copy of a file. A rollback script can neither ask nor stop, so it
 //! saves what may be a last copy.
 
@@ -12,6 +12,7 @@ use super::orphan::{Orphan, Retention};
 use super::policy::bool_argument;
 use crate::Host;
 use crate::command::quoted;
+use crate::state_files::chains::StartedNodes;
 use formats::digest::CONTENT_ALGORITHM;
 use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
@@ -23,11 +24,16 @@ pub(super) fn needed_by(package: &str) -> String {
     format!("the package {package} needs it")
 }
 
+pub(super) fn needed_by_data(data: &str) -> String {
+    format!("the data in {data} depends on it")
+}
+
 /// Returns why an orphan must stay.
 pub(super) fn check_orphan(
     host: &mut Host,
     orphan: &Orphan,
     removes_packages: bool,
+    started_nodes: &StartedNodes,
 ) -> Result<Option<Retention>, ModuleError> {
     let kind = orphan.entry.kind();
     let Some(path) = orphan.id.path() else {
@@ -37,6 +43,9 @@ pub(super) fn check_orphan(
     };
     if !removes_packages && let Some(package) = package_that_needs(host, kind, &orphan.id.name)? {
         return Ok(Some(Retention::permanent(needed_by(&package))));
+    }
+    if let Some(node) = started_nodes.depending_on(&path) {
+        return Ok(Some(Retention::temporary(needed_by_data(&node.data.display().to_string()))));
     }
     match copy_source(&orphan.record) {
         Some(source) if kind == Kind::File && !has_original(host, &path, source) => {

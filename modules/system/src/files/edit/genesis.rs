@@ -10,8 +10,8 @@ mod settings;
 
 use agreement::{Genesis, Source};
 use formats::json_numbers;
-use host::Host;
 use host::files::{Content, DesiredPath, Entry, Mode};
+use host::{Host, NodeData};
 use merge::{Merged, count_items, merge_parts};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -66,12 +66,18 @@ contract::arguments! {
         indent: u64 = 2,
         /// A file, or a directory with content, that exists once the node has started, such as its
         /// block store. If any node has it, the genesis of that node is kept and given to the others.
+        /// Prune and destroy keep the genesis while it exists.
         data: Option<PathBuf>,
+        /// Other files that make this node a member of its cluster, such as its ID. While `data` exists,
+        /// prune and destroy keep them, and an undo that would revert one is refused.
+        identity: Vec<PathBuf> = Vec::new(),
+        /// The end of the sentence "To remove the member, …", which a refused undo prints.
+        removal_hint: Option<String>,
         /// If true, replace the agreed genesis. This is dangerous: it starts a new chain. It fails while a
         /// node has `data`.
         replace: bool = false,
-        /// With `state: own`, this node's part if the node generates no genesis, as a dictionary or
-        /// JSON text. The task then writes nothing, and `path` may be missing.
+        /// With `founders` or `state: own`, this node's part if the node generates no genesis, as a
+        /// dictionary or JSON text. With `state: own`, the task then writes nothing, and `path` may be missing.
         part: Option<Value>,
         /// Only report what this node has. Set by `engine`.
         survey as "_survey": Option<Survey>,
@@ -104,7 +110,7 @@ contract::module! {
           To choose the parts yourself, register `state: own` on each node, and pass the results as `parts`. Give both tasks the `data` path. \
           Once a node has `data`, its genesis is copied to the others, and two such nodes must agree.\n\n\
           Each node keeps a copy of the genesis beside the file, with `.agreed` appended, and the host records the chain. If the files are \
-          lost, the host founds no other chain. To end a chain, remove its directory with `file` or `engine destroy`.\n\n\
+          lost, the host founds no other chain. To end a chain, remove its directory with `file`.\n\n\
           A new genesis has its time in RFC 3339 format. If it is for geth, its addresses and quantities are normalised, and two spellings \
           of one address with different accounts are an error. Numbers keep every digit. `own` holds fractions only as floats; if that would \
           round one, the merge fails, and you must pass `own_text`.",
@@ -117,16 +123,19 @@ contract::module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.data.is_none() && !args.identity.is_empty() {
+        return Err(ModuleError::failed("`identity` needs `data`"));
+    }
     if let Some(survey) = args.survey {
         return founders::answer(args, host, survey);
     }
     match (&args.state, &args.part) {
         (State::Own, None) => read_own_genesis(args, host),
         (State::Own, Some(part)) => return_given_part(args, host, part),
-        (State::Merged, None) => write_genesis(args, host),
-        (State::Merged, Some(_)) => {
-            Err(ModuleError::failed("`part` needs `state: own`; a merge takes `parts`"))
-        }
+        (State::Merged, Some(_)) if args.founders.is_none() => Err(ModuleError::failed(
+            "`part` needs `state: own` or `founders`; a merge takes `parts`",
+        )),
+        (State::Merged, _) => write_genesis(args, host),
     }
 }
 
@@ -229,7 +238,12 @@ fn write_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     future_data.inspect(|data| host.record_dependent_data(data));
     write_file(args, host, &args.path, text.clone().into_bytes())?;
-    host.record_chain(&args.path, &merge::digest_of(&genesis))?;
+    let node = args.data.clone().map(|data| NodeData {
+        data,
+        identity: args.identity.clone(),
+        removal_hint: args.removal_hint.clone(),
+    });
+    host.record_chain(&args.path, &merge::digest_of(&genesis), node)?;
     let counts = count_items(args, &genesis);
     let counts = Value::map(counts.into_iter().map(|(path, count)| (path, Value::from(count))));
     let outcome = Outcome::new()

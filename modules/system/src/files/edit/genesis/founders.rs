@@ -3,7 +3,8 @@
 
 use super::agreement::{self, Genesis, Source, held_text};
 use super::merge::{count_items, digest_of, has_several_validators};
-use super::{Args, Survey, own};
+use super::{Args, Survey, own, parse_part};
+use formats::json_numbers;
 use host::Host;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -21,7 +22,10 @@ pub(super) fn answer(args: &Args, host: &mut Host, survey: Survey) -> Result<Out
             {
                 return Err(agreement::lost_chain_failure(args).into());
             }
-            Some(String::from_utf8_lossy(&own::read_current(args, host)?.1).into_owned())
+            Some(match &args.part {
+                Some(part) => json_numbers::restore(&parse_part(part, "`part`")?.to_string()),
+                None => String::from_utf8_lossy(&own::read_current(args, host)?.1).into_owned(),
+            })
         }
     };
     // The node whose file is not JSON reports that itself.
@@ -37,7 +41,8 @@ pub(super) fn find(args: &Args, host: &mut Host, parts: &[Value]) -> Result<Sour
         let texts = [("this node", held_text(args, host)?), ("another node", args.agreed.clone())];
         let holders = texts.into_iter().filter_map(|(node, text)| Some((node.to_owned(), text?)));
         let mut holders: Vec<_> = holders.collect();
-        if holders.is_empty() {
+        // Parts that come from the task say nothing about a running chain.
+        if holders.is_empty() && args.part.is_none() {
             holders.extend(adopt(args, parts)?.map(|text| ("a founder".to_owned(), text)));
         }
         if !holders.is_empty() {

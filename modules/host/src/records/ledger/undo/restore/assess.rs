@@ -6,7 +6,9 @@ use crate::records::ledger::encoding::to_path;
 use crate::records::ledger::model::Ledger;
 use crate::records::ledger::named_paths::PathScanner;
 use crate::records::ledger::owners::OtherOwners;
-use crate::records::ledger::removal_check::{is_last_copy, needed_by, package_that_needs};
+use crate::records::ledger::removal_check::{
+    is_last_copy, needed_by, needed_by_data, package_that_needs,
+};
 use crate::records::ledger::storage;
 
 use crate::records::ledger::undo::history::{History, ResourceHistory};
@@ -17,9 +19,10 @@ use crate::records::ledger::undo::observe::MAX_FILE_BYTES;
 use crate::records::ledger::undo::resource::Resource;
 use crate::records::ledger::undo::secrecy::has_private_key;
 use crate::records::secret_files::original_of_backup;
+use crate::state_files::chains::{StartedNodes, data_exists};
 use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
-use protocol::outcome::ModuleError;
+use protocol::outcome::{Failure, ModuleError};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
@@ -97,6 +100,7 @@ impl Restorer<'_> {
             }
             items.push((resource.clone(), item));
         }
+        require_same_identity(&items)?;
         reused_trees::hold(history, &mut items);
         for unrecorded in &history.unrecorded_paths {
             let resource = Resource::new(Kind::File, unrecorded.label.clone());
@@ -413,12 +417,32 @@ impl<'a> Assessor<'a, '_> {
     }
 }
 
+/// Fails if the undo would take a started node's identity. Keeping only those files is not enough: the
+/// undo would still stop the node, and the other members would keep counting it.
+fn require_same_identity(items: &[(Resource, Item)]) -> Result<(), ModuleError> {
+    let nodes = StartedNodes::read()?;
+    let reverted = items.iter().filter(|(_, item)| item.reverts_content && !item.is_reverted);
+    for path in reverted.filter_map(|(resource, _)| resource.id.path()) {
+        if let Some(node) = nodes.identified_by(&path) {
+            let mut message = format!(
+                "cannot undo the run that wrote {}: it identifies a member of a cluster, whose data is in {}",
+                path.display(),
+                node.data.display()
+            );
+            message.extend(
+                node.removal_hint.iter().map(|hint| format!(". To remove the member, {hint}")),
+            );
+            return Err(Failure::new(message).into());
+        }
+    }
+    Ok(())
+}
+
 /// Fails if a service has created data that does not fit a file's previous content.
 fn require_no_dependent_data(changes: &ResourceHistory) -> Result<(), Obstacle> {
     for data in &changes.origin.dependent_data {
-        let path = to_path(&data.id.name);
-        if path.read_dir().map_or_else(|_| path.exists(), |mut entries| entries.next().is_some()) {
-            return Err(Obstacle::Reason(format!("the data in {} depends on it", data.label())));
+        if data_exists(&to_path(&data.id.name)) {
+            return Err(Obstacle::Reason(needed_by_data(&data.label())));
         }
     }
     Ok(())
