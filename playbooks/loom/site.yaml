@@ -7,7 +7,8 @@
   roles:
     - loom
 
-# One node at a time, each waiting for its peers, so that the cluster stays up during an upgrade.
+# One node at a time, each waiting for its peers. A running node gets its program and settings only here, so a rollout that
+# stops leaves the later hosts as they were.
 - name: Run the nodes
   hosts: "{{ 'all' if 'loom' not in groups and groups['all'] | map('extract', hostvars) | selectattr('loom_build', 'defined') | list else 'loom' }}"
   become: true

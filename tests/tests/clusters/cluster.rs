@@ -45,6 +45,12 @@ pub(crate) fn expect_refused(plan: &Run, host: &str, message: &str) {
     );
 }
 
+/// Returns true if the host `from` can open a TCP connection to a port of the host `to`.
+pub(crate) fn can_connect(hosts: &Hosts, from: usize, to: usize, port: u16) -> bool {
+    let line = format!("timeout 3 bash -c '</dev/tcp/{}/{port}'", hosts.address(to));
+    hosts.run(from, &line).unwrap().status.success()
+}
+
 struct Cluster {
     hosts: Hosts,
     checkout: Checkout,
@@ -198,6 +204,8 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
         .engine(&["apply", "--yes", "-i", "inventory/loom.yaml", "playbooks/loom/check.yaml"])
         .expect_exit(0);
 
+    assert!(can_connect(&cluster.hosts, 4, 0, 46657) && !can_connect(&cluster.hosts, 4, 0, 46656));
+
     let before = cluster.states();
     cluster.engine(&["apply", "--yes", "-i", "inventory/loom.yaml"]).expect_exit(0);
     cluster.expect_unchanged(&before, "the second apply changed it");
@@ -239,10 +247,10 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
     let process = first_process();
     cluster.hosts.sh(3, "systemctl stop loom");
     poll_until(|| (cluster.status(0, 1)["peers"].as_array()?.len() == 2).then_some(())).unwrap();
-    let refused = apply_limits(3, &[]);
+    let refused = apply_limits(3, &["--limit", "!loom-3"]);
     assert!(refused.err.contains("would halt the chain"), "{}", refused.err);
     assert_eq!(first_process(), process);
-    apply_limits(0, &["--limit", "loom-3"]);
+    // A full run starts that node first.
     apply_limits(0, &[]);
     assert_ne!(first_process(), process);
     cluster.apply_as_reviewed();
@@ -267,8 +275,6 @@ fn four_hosts_become_a_cluster_and_are_repaired() {
     {
         assert!(drifted_resources(index).contains(what), "loom-{index}: {}", drift.out);
     }
-    assert!(cluster.plan(3).out.contains("different genesis files"));
-    cluster.hosts.sh(1, "rm /var/lib/loom/genesis.json");
     let plan = cluster.plan(2);
     let planned_resources = |index: usize| plan.resources(&format!("loom-{index}")).join("\n");
     assert!(
@@ -388,8 +394,8 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     );
     cluster.plan(0);
 
-    // Once all blocks are deleted, a node that is initialised again replaces its validator and its
-    // peer ID on every node.
+    // Once all blocks are deleted and the genesis may be replaced, a node that is initialised again
+    // replaces its validator and its peer ID on every node.
     for index in 0..3 {
         cluster.hosts.sh(index, "systemctl stop loom && cd /var/lib/loom && loom reset");
     }
@@ -397,6 +403,10 @@ fn a_cluster_between_private_addresses_gets_another_build() {
         "grep -m1 '\"value\"' /var/lib/loom/chaindata/config/genesis.json.own | cut -d'\"' -f4";
     let old_key = cluster.hosts.sh(2, old_key);
     cluster.hosts.sh(2, "cd /var/lib/loom && runuser -u loom -- loom init --force");
+    let plan = cluster.plan(2);
+    assert!(!plan.resources("loom-0").concat().contains("genesis"), "{}", plan.out);
+    let replace = format!("{old}    loom_replace_genesis: true\n");
+    cluster.write_inventory_with(3, &binary_path("loom"), &replace, private);
     // The merged genesis that node 1 has as its own still lists the old key.
     let refused = cluster.plan_with(&[]).expect_exit(3);
     assert!(refused.out.contains("a validator that loom-1 does not have"), "{}", refused.out);
@@ -412,6 +422,13 @@ fn a_cluster_between_private_addresses_gets_another_build() {
         assert!(!cluster.hosts.sh(index, files).contains(old_key.trim()), "node-{index}");
     }
     cluster.plan(0);
+
+    // A build that does not start is installed on only one host.
+    cluster.write_inventory_with(3, Path::new("/bin/false"), old, private);
+    for _repetition in 0..2 {
+        apply(3);
+    }
+    cluster.hosts.sh(1, "loom version");
 
     // A new build is rolled out one node at a time, while the others keep serving.
     let build = cluster.checkout.path("loom-2");
@@ -455,6 +472,7 @@ fn a_cluster_between_private_addresses_gets_another_build() {
         .expect_exit(0);
     cluster.hosts.sh(0, "systemctl is-active loom");
     assert!(!cluster.hosts.sh(0, "nft list ruleset").contains("46656"));
+    assert!(!cluster.hosts.sh(1, "nft list ruleset").contains("46656"));
     apply(0);
     let status = cluster.status(0, 1);
     assert_eq!((&status["peers"], &status["validators"]), (&serde_json::json!([]), &1.into()));

@@ -19,7 +19,7 @@ chmod +x "$work/setup"
 
 # As in Debian's own cloud images, cloud-init configures the network through netplan and systemd-networkd.
 packages=linux-image-cloud-amd64,initramfs-tools,lz4,grub-cloud-amd64,systemd-sysv,udev,dbus,e2fsprogs,fdisk,iproute2
-packages=$packages,openssh-server,sudo,cloud-init,cloud-guest-utils,netplan.io
+packages=$packages,nftables,openssh-server,sudo,cloud-init,cloud-guest-utils,netplan.io
 mmdebstrap --variant=minbase --components=main --dpkgopt=force-unsafe-io --include="$packages" \
   --setup-hook="$work/setup" trixie "$tree" http://deb.debian.org/debian
 

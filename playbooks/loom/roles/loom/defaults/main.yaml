@@ -11,6 +11,9 @@ loom_binary_version: ""
 # Restart a validator even if the chain makes no blocks until it is back.
 loom_allow_pause: false
 
+# Found a new chain from the nodes' current keys. This is dangerous, and fails while any node has blocks.
+loom_replace_genesis: false
+
 # The directory on the controller for backups of the nodes' keys, and the password that encrypts them.
 loom_backup_directory: "{{ inventory_dir }}/.loom-keys"
 loom_backup_password: ""
@@ -37,8 +40,9 @@ loom_peers_option: --persistent-peers
 # LimitNOFILE of the service.
 loom_open_files: 500000
 
-# Open these ports in the host's firewall.
+# Open these ports in the host's firewall. Only these sources can reach the peer port.
 loom_firewall: true
+loom_peer_sources: "{{ loom_member_addresses }}"
 
 # Run the nodes as local directories and processes, without root or systemd.
 loom_local: false

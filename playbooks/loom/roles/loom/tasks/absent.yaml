@@ -10,9 +10,10 @@
     removes: "{{ loom_home }}/node"
   when: loom_local | bool
 
-- name: Close the ports
+- name: Remove the firewall rules
   firewall:
-    ports: "{{ loom_ports }}"
+    ports: "{{ [loom_p2p_port] + loom_client_ports }}"
+    sources: "{{ [loom_peer_sources, 'any'] | flatten }}"
     state: absent
   when: loom_firewall | bool and not loom_local | bool
 

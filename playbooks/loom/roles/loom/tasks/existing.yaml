@@ -1,14 +1,17 @@
 # Records the node's identity and its chain. Changes nothing.
-- name: Look for a genesis
+# This is the first task that connects, so unreachable hosts leave the play here.
+- name: Look for the node's files
   stat:
-    path: "{{ loom_home }}/chaindata/config/genesis.json"
-  register: loom_genesis_file
+    path: "{{ item }}"
+    get_checksum: false
+  loop: ["{{ loom_home }}/nodekey", "{{ loom_home }}/{{ loom_genesis_paths[0] }}", "{{ loom_home }}/{{ loom_block_store }}", "{{ loom_path }}"]
+  register: loom_found
 
 - name: Look for a node in the default directory
   stat:
     path: /var/lib/loom/nodekey
   register: loom_default_node
-  when: loom_shared_home and not loom_genesis_file.stat.exists
+  when: loom_shared_home and not loom_has_genesis
 
 - name: Check that working_directory does not replace an existing node
   assert:
@@ -20,26 +23,28 @@
   any_errors_fatal: true
   when: loom_shared_home
 
-- name: Read the current genesis
-  genesis:
-    path: "{{ loom_home }}/{{ item }}"
-    data: "{{ loom_home }}/{{ loom_block_store }}"
-    state: own
-    part: {}
-  loop: "{{ loom_genesis_paths }}"
-  register: loom_current_genesis
-
-- name: Read the saved peer ID
+- name: Read the node's peer ID and genesis
   slurp:
-    path: "{{ loom_home }}/nodekey"
-  register: loom_saved_id
-  when: loom_nodekey_file.stat.exists
+    path: "{{ item.item }}"
+  loop: "{{ loom_found.results[:2] }}"
+  loop_control:
+    label: "{{ item.item }}"
+  register: loom_saved
+  when: item.stat.exists
 
-- name: Record the current validators
+- name: Check whether the node is running
+  systemd:
+    name: loom
+  register: loom_service
+  failed_when: false
+  when: not loom_local | bool
+
+- name: Record the node
   set_fact:
     loom_node:
       host: "{{ inventory_hostname }}"
-      id: "{{ loom_saved_id.content | default('') | b64decode | trim }}"
+      address: "{{ loom_address }}"
+      id: "{{ loom_saved.results[0].content | default('') | b64decode | trim }}"
       validator: ""
-      chain: "{{ loom_current_genesis.results[0] }}"
-      contracts: "{{ loom_current_genesis.results[1] }}"
+      genesis: "{{ loom_saved.results[1].content | default('') | b64decode }}"
+      has_blocks: "{{ loom_found.results[2].stat.exists }}"

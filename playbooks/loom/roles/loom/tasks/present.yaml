@@ -4,12 +4,6 @@
     fail_msg: set either loom_binary, a file on the controller, or loom_url
     quiet: true
 
-# This is the first task that connects, so unreachable hosts leave the play here.
-- name: Check whether the node has its keys
-  stat:
-    path: "{{ loom_home }}/nodekey"
-  register: loom_nodekey_file
-
 - name: Protect an existing chain
   import_tasks: existing.yaml
 
@@ -44,6 +38,22 @@
   any_errors_fatal: true
   when: loom_holders | length > 0 and loom_node[loom_field] | length > 0
 
+- name: Prepare the firewall
+  when: loom_firewall | bool and not loom_local | bool
+  block:
+    - name: Look for nft
+      stat:
+        path: /usr/sbin/nft
+        get_checksum: false
+      register: loom_nft
+
+    # Without a running firewall, only nft can restrict a port. Debian's cloud images have neither it nor package lists.
+    - name: Install nftables
+      package:
+        name: nftables
+        update_cache: true
+      when: not loom_nft.stat.exists
+
 - name: Create the node's user
   user:
     name: "{{ loom_user }}"
@@ -61,26 +71,10 @@
     group: "{{ loom_owner }}"
     mode: "{{ omit if loom_shared_home else '0750' }}"
 
-- name: Install the binary
-  binary:
-    name: loom
-    path: "{{ loom_path }}"
-    src: "{{ loom_binary | default(omit, true) }}"
-    url: "{{ loom_url | default(omit, true) }}"
-    checksum: "{{ loom_checksum | default(omit, true) }}"
-    version: "{{ loom_binary_version | default(omit, true) }}"
-    version_command: [version]
-  register: loom_installed
-
-# `loom init` reads DPOSVersion to choose the contracts of the genesis.
-- name: Write loom.yml
-  template:
-    src: loom.yml.j2
-    dest: "{{ loom_home }}/loom.yml"
-    owner: "{{ loom_owner }}"
-    group: "{{ loom_owner }}"
-    mode: "0644"
-  register: loom_configuration
+# `loom init` and `loom nodekey` need the program. Any other node gets it in its wave.
+- name: Install the program on a new node
+  import_tasks: program.yaml
+  when: not loom_node.has_blocks or not loom_found.results[3].stat.exists
 
 - name: Look for the node's peer key
   stat:
@@ -94,15 +88,15 @@
     path: "{{ loom_home }}/nodekey"
     state: absent
   when:
-    - loom_nodekey_file.stat.exists
-    - not loom_peer_key_file.stat.exists or loom_peer_key_file.stat.ctime > loom_nodekey_file.stat.mtime
+    - loom_has_peer_id
+    - not loom_peer_key_file.stat.exists or loom_peer_key_file.stat.ctime > loom_found.results[0].stat.mtime
 
 - name: Generate the node's keys and its own genesis
   command: "{{ loom_as_user }}{{ loom_path | quote }} init"
   args:
     chdir: "{{ loom_home }}"
     creates: "{{ loom_home }}/genesis.json"
-  when: not loom_node.chain.has_data
+  when: not loom_node.has_blocks
 
 - name: Restore the node's keys
   include_tasks: restore.yaml
@@ -125,104 +119,68 @@
   vars:
     loom_id: "{{ loom_node.id if loom_node.is_restored | default(false) else loom_nodekey.content | b64decode | trim }}"
 
-- name: Read this node's entries in the chain's genesis
-  genesis:
-    path: "{{ loom_home }}/chaindata/config/genesis.json"
-    state: own
-    key: pub_key.value
-    owner: "{{ loom_owner }}"
-    group: "{{ loom_owner }}"
-  register: loom_chain
-
-- name: Read this node's entries in the contracts' genesis
-  genesis:
-    path: "{{ loom_home }}/genesis.json"
-    state: own
-    key: pubKey
-    owner: "{{ loom_owner }}"
-    group: "{{ loom_owner }}"
-  register: loom_contracts
-
 - name: Check that no node has failed
   assert:
     that: loom_failed | length == 0
     fail_msg: "{{ loom_failed | join(', ') }} failed, and the other nodes need its ID. Fix the failure, or exclude the host with --limit"
     quiet: true
 
-- name: Check the validators of a new chain
-  when: loom_holders | length == 0 and loom_genesis_file.stat.exists
-  any_errors_fatal: true
-  vars:
-    loom_own_keys: "{{ loom_chain.own.validators | map(attribute='pub_key.value') | list }}"
-  block:
-    - name: Look for the key of the node's own validator
-      find:
-        paths: "{{ loom_home }}/chaindata/config"
-        patterns: "{{ loom_validator_files }}"
-        contains: .*{{ loom_own_keys[0] | regex_escape }}
-      register: loom_own_key_search
+- name: Check the founders of a new chain
+  include_tasks: founder_checks.yaml
+  when: loom_replace_genesis | bool and loom_holders | length == 0 and loom_has_genesis
 
-    # A saved copy may have been taken from a merged genesis, or before the node's key was replaced by hand.
-    - name: Check that every validator belongs to a node
-      assert:
-        that:
-          - loom_own_keys | length == 1 and loom_own_key_search.matched > 0
-          - loom_contracts.own.contracts | selectattr('init.validators', 'defined') | map(attribute='init.validators') | flatten
-            | map(attribute='pubKey') | difference(loom_own_keys) | length == 0
-        fail_msg: >-
-          a new chain would get a validator that {{ inventory_hostname }} does not have. In its genesis.json.own and
-          chaindata/config/genesis.json.own, list only the key of priv_validator.json
-        quiet: true
-
-    - name: Check that no other founder has the node's validator
-      assert:
-        that: loom_own_keys[0] not in loom_others | map('extract', hostvars, ['loom_chain', 'own', 'validators', 0, 'pub_key', 'value'])
-        fail_msg: "{{ inventory_hostname }} and another host would run the same validator key. Run `loom init --force` on one of them"
-        quiet: true
-
-# The records of a started chain precede any `loom init`, so a plan can show that a new node changes no other genesis.
-- name: Merge the chain's genesis of all nodes (different validators start a new chain)
+# `data` protects a chain that was merged without a record.
+- name: Agree on the genesis of the chain and of the contracts
   genesis:
-    path: "{{ loom_home }}/chaindata/config/genesis.json"
+    path: "{{ loom_home }}/{{ item.path }}"
+    founders: "{{ loom_group }}"
+    merge: ["{{ item.merge }}"]
+    key: "{{ item.key }}"
     data: "{{ loom_home }}/{{ loom_block_store }}"
-    replace: "{{ not loom_holders }}"
-    parts: >-
-      {{ loom_records | map(attribute='chain', default=none) | list if loom_holders
-         else loom_nodes | map('extract', hostvars, 'loom_chain') | map('combine', {'has_data': false}) | list }}
-    key: pub_key.value
+    replace: "{{ loom_replace_genesis }}"
     owner: "{{ loom_owner }}"
     group: "{{ loom_owner }}"
     mode: "0644"
-  register: loom_chain_genesis
+  loop:
+    - {path: chaindata/config/genesis.json, merge: validators, key: pub_key.value}
+    - {path: genesis.json, merge: contracts.*.init.validators, key: pubKey}
+  loop_control:
+    label: "{{ item.path }}"
+  register: loom_genesis
 
-- name: Merge the contracts' genesis of all nodes
-  genesis:
-    path: "{{ loom_home }}/genesis.json"
-    data: "{{ loom_home }}/{{ loom_block_store }}"
-    replace: "{{ not loom_holders }}"
-    parts: >-
-      {{ loom_records | map(attribute='contracts', default=none) | list if loom_holders
-         else loom_nodes | map('extract', hostvars, 'loom_contracts') | map('combine', {'has_data': false}) | list }}
-    merge: [contracts.*.init.validators]
-    key: pubKey
-    owner: "{{ loom_owner }}"
-    group: "{{ loom_owner }}"
-    mode: "0644"
-  register: loom_contracts_genesis
-
-# Tendermint's default is 46656 or 26656, depending on the build.
-- name: Set the port for peers
-  ini_file:
-    path: "{{ loom_home }}/chaindata/config/config.toml"
-    section: p2p
-    option: laddr
-    value: '"tcp://0.0.0.0:{{ loom_p2p_port }}"'
-    owner: "{{ loom_owner }}"
-    group: "{{ loom_owner }}"
-    mode: "0644"
-  register: loom_peer_port
-
-- name: Open the node's ports
-  firewall:
-    ports: "{{ loom_ports }}"
+- name: Configure the firewall
   when: loom_firewall | bool and not loom_local | bool
+  block:
+    # `firewall` finds the rules of former sources by the task's name and file, so keep both.
+    - name: Open the node's ports
+      firewall:
+        ports: "{{ loom_p2p_port }}"
+        sources: "{{ loom_peer_sources }}"
+
+    - name: Open the ports for clients
+      firewall:
+        ports: "{{ loom_client_ports }}"
+
+# This comes before the waves, because the chain may need these nodes while another one restarts.
+- name: Start a node that is down
+  when: not loom_local | bool and loom_service.status.SubState | default('') != 'running'
+  block:
+    - name: Update the program and the settings
+      import_tasks: settings.yaml
+
+    - name: Start the node
+      import_tasks: unit.yaml
+
+    # The others may need their update first, so a timeout is no failure. The check before each restart counts the peers.
+    - name: Wait until the node has its peers
+      uri:
+        url: http://127.0.0.1:{{ loom_rpc_port }}/net_info
+      register: loom_after
+      until: loom_after.json.result.peers | default([], true) | length >= loom_others | intersect(ansible_play_hosts) | length
+      retries: "{{ loom_timeout }}"
+      delay: 1
+      failed_when: loom_after.status != 200
+
+    - name: Wait for a validator
+      import_tasks: catch_up.yaml
+      when: loom_after.json.result.peers | default([], true) | length > 0

@@ -37,4 +37,4 @@
     loom_marker is changed or not loom_pid_file.stat.exists
     or loom_process.stat.lnk_source | default('') != loom_path
     or loom_script is changed or loom_installed is changed or loom_configuration is changed or loom_peer_port is changed
-    or loom_chain is changed or loom_chain_genesis is changed or loom_contracts_genesis is changed
+    or loom_genesis is changed

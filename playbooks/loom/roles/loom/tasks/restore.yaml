@@ -20,7 +20,7 @@
   file:
     path: "{{ loom_home }}/nodekey"
     state: absent
-  when: loom_nodekey_file.stat.exists
+  when: loom_has_peer_id
 
 # The node records its last vote in the key file. With `copy`, that would be drift, and an undo could rewind it.
 - name: Write the keys from the backup

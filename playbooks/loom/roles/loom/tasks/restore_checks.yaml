@@ -13,7 +13,7 @@
       block:
         - name: Check that the restore replaces no key that is in use
           assert:
-            that: not loom_node.chain.has_data and loom_node.validator not in loom_validators
+            that: not loom_node.has_blocks and loom_node.validator not in loom_validators
             fail_msg: >-
               {{ inventory_hostname }} is a node with other keys. To delete them and its blocks, first apply with
               `-e loom_state=absent --limit {{ inventory_hostname }}`

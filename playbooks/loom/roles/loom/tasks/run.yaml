@@ -1,3 +1,10 @@
+# Otherwise each repetition of a bad update would take down one more node.
+- name: Check that no node has failed
+  assert:
+    that: loom_failed | length == 0
+    fail_msg: "{{ loom_failed | join(', ') }} failed, so {{ inventory_hostname }} is left as it is"
+    quiet: true
+
 - name: Count the node's peers
   uri:
     url: http://127.0.0.1:{{ loom_rpc_port }}/net_info
@@ -6,41 +13,29 @@
   changed_when: false
   failed_when: false
 
-- name: Check whether a node that the chain depends on needs a restart
-  systemd_unit: &unit
-    name: loom
-    unit:
-      Description: Loom node
-      Wants: network-online.target
-      After: network-online.target
-    service:
-      User: "{{ loom_user }}"
-      WorkingDirectory: "{{ loom_home }}"
-      ExecStart: "{{ loom_path | quote }} {{ loom_run }}"
-      Restart: always
-      RestartSec: 2
-      LimitNOFILE: "{{ loom_open_files }}"
-    install:
-      WantedBy: multi-user.target
-    watch:
-      - "{{ loom_home }}/loom.yml"
-      - "{{ loom_home }}/genesis.json"
-      - "{{ loom_home }}/chaindata/config/genesis.json"
-      - "{{ loom_home }}/chaindata/config/config.toml"
+- name: Protect a chain that depends on this node
+  when: not loom_local | bool and not loom_allow_pause | bool and loom_is_last_needed
   check_mode: true
-  register: loom_risky_restart
-  when: not loom_local | bool and not loom_allow_pause | bool and not loom_network_changed and loom_is_last_needed
+  block:
+    - name: Check whether the program or the settings change
+      import_tasks: settings.yaml
 
-- name: Check that the chain survives the restart
-  assert:
-    that: loom_risky_restart is not changed
-    fail_msg: >-
-      {{ inventory_hostname }} needs a restart, which would halt the chain because another node is down or disconnected. Repair that
-      node first, with `--limit`. To accept a pause during each restart, add `-e loom_allow_pause=true`
-    quiet: true
+    - name: Check whether the unit changes
+      import_tasks: unit.yaml
 
-- name: Run the node under systemd
-  systemd_unit: *unit
+    - name: Check that the chain survives the restart
+      assert:
+        that: "[loom_installed, loom_configuration, loom_peer_port, loom_unit] | select('changed') | list | length == 0"
+        fail_msg: >-
+          {{ inventory_hostname }} needs a restart, which would halt the chain because another node is down or disconnected. Repair that
+          node first. To accept a pause during each restart, add `-e loom_allow_pause=true`
+        quiet: true
+
+- name: Update the program and the settings
+  import_tasks: settings.yaml
+
+- name: Run the node as a service
+  import_tasks: unit.yaml
   when: not loom_local | bool
 
 - name: Run the node as a process
@@ -53,7 +48,7 @@
     timeout: "{{ loom_timeout }}"
   loop: "{{ loom_common_ports }}"
 
-# A node with a changed genesis or port may have no peers until the other nodes have restarted too.
+# A node with a changed port may have no peers until the other nodes have restarted too.
 - name: Wait until the node has reconnected to its peers
   uri:
     url: http://127.0.0.1:{{ loom_rpc_port }}/net_info
@@ -61,14 +56,8 @@
   until: loom_after.json.result.peers | default([]) | length >= loom_before.json.result.peers | default([]) | length
   retries: "{{ loom_timeout }}"
   delay: 1
-  when: not loom_network_changed
+  when: loom_peer_port is not changed
 
-# A validator does not vote while it fetches blocks, so the next one must not stop yet.
-- name: Wait until the validator has caught up
-  uri:
-    url: http://127.0.0.1:{{ loom_rpc_port }}/status
-  register: loom_sync
-  until: not loom_sync.json.result.sync_info.catching_up | default(false) and loom_sync.status == 200
-  retries: "{{ loom_timeout }}"
-  delay: 1
-  when: not loom_network_changed and loom_before.json.result.peers | default([]) | length > 0 and loom_node.validator in loom_validators
+- name: Wait for a validator
+  import_tasks: catch_up.yaml
+  when: loom_peer_port is not changed and loom_before.json.result.peers | default([]) | length > 0

@@ -6,7 +6,7 @@
     contains: .*{{ item | regex_escape }}
   loop: "{{ loom_validators + ([loom_backup.validator] if inventory_hostname in loom_restored_hosts else []) }}"
   register: loom_key_search
-  when: loom_genesis_file.stat.exists or loom_node.chain.has_data
+  when: loom_has_genesis or loom_node.has_blocks
 
 - name: Record this node's validator
   set_fact:

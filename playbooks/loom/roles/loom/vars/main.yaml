@@ -1,12 +1,14 @@
-loom_nodes: "{{ groups['loom'] | default(groups['all']) }}"
-# The ports that every build listens on, and those to open.
+loom_group: "{{ 'loom' if 'loom' in groups else 'all' }}"
+loom_nodes: "{{ groups[loom_group] }}"
+# The ports that every build listens on, and those for clients.
 loom_common_ports: ["{{ loom_p2p_port }}", "{{ loom_rpc_port }}", "{{ loom_proxy_port }}"]
-loom_ports: "{{ ([loom_query_port] if loom_query_port | int else []) + loom_common_ports }}"
+loom_client_ports: "{{ ([loom_query_port] if loom_query_port | int else []) + [loom_rpc_port, loom_proxy_port] }}"
 # `user` and `working_directory` are usually the login account and its home, which the playbook must not modify or remove.
 loom_shared_user: "{{ loom_build is defined and loom_user == user | default('') }}"
 loom_shared_home: "{{ loom_build is defined and loom_home == working_directory | default('') }}"
 loom_files:
-  [chaindata, app.db, evm.db, receipts_db, genesis.json, genesis.json.own, genesis.json.own.merged, loom.yml, nodekey, node, running, loom.log]
+  [chaindata, app.db, evm.db, receipts_db, genesis.json, genesis.json.agreed, genesis.json.own, genesis.json.own.merged, loom.yml, nodekey,
+   node, running, loom.log]
 # Paths in a node's directory.
 loom_block_store: chaindata/data/blockstore.db
 loom_genesis_paths: [chaindata/config/genesis.json, genesis.json]
@@ -30,12 +32,19 @@ loom_peers: >-
   {%- endfor -%}
   {{ peers | join(',') }}
 loom_run: "run{{ ' ' ~ (loom_peers_option ~ ' ' ~ loom_peers) | trim if loom_others | difference(loom_unread) or loom_peers else '' }}"
-loom_network_changed: "{{ loom_chain_genesis is changed or loom_contracts_genesis is changed or loom_peer_port is changed }}"
+loom_member_addresses: >-
+  {%- set addresses = [] -%}
+  {%- for host in loom_nodes -%}
+  {%- set _ = addresses.append(hostvars[host].loom_node.address | default(loom_inventory[host].address)) -%}
+  {%- endfor -%}
+  {{ addresses }}
+loom_has_peer_id: "{{ loom_found.results[0].stat.exists }}"
+loom_has_genesis: "{{ loom_found.results[1].stat.exists }}"
 # What the run found on each node before it changed anything, and the nodes outside the run that have no such record.
 loom_records: "{{ loom_nodes | map('extract', hostvars) | map(attribute='loom_node', default={}) | list }}"
 loom_unread: "{{ loom_missing | reject('in', loom_records | select | map(attribute='host') | list) | list }}"
-loom_holders: "{{ loom_records | select | selectattr('chain.has_data') | list }}"
-loom_agreed_genesis: "{{ loom_holders | map(attribute='chain.agreed_text') | select | first | default('{}') | from_json }}"
+loom_holders: "{{ loom_records | select | selectattr('has_blocks') | list }}"
+loom_agreed_genesis: "{{ loom_holders | map(attribute='genesis') | select | first | default('{}') | from_json }}"
 loom_validators: "{{ loom_agreed_genesis.validators | default([]) | map(attribute='pub_key.value') | list }}"
 # True if a validator is missing, and the chain may have more than two thirds of them only with this node. A peer that the run has not
 # read may or may not be a validator.
@@ -57,7 +66,7 @@ loom_inventory: >-
   {%- set node = hostvars[host] -%}
   {%- set address = node.loom_address | default(node.private_ip) | default(node.ansible_host) | default(host) -%}
   {%- set home = node.working_directory if node.loom_build is defined and node.working_directory is defined else '/var/lib/loom' -%}
-  {%- set _ = nodes.update({host: {'home': node.loom_home | default(home),
+  {%- set _ = nodes.update({host: {'home': node.loom_home | default(home), 'address': address,
                                    'endpoint': address ~ ':' ~ node.loom_p2p_port | default(46656)}}) -%}
   {%- endfor -%}
   {{ nodes }}
