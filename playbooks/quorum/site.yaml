@@ -8,15 +8,18 @@
       vars:
         quorum_restart_later: true
 
-# The chain keeps running during an upgrade, and a binary that does not start takes down only one node.
-- name: Restart outdated nodes one at a time
+# A running node gets its program and unit only here, so a rollout that stops leaves the later hosts as they were.
+- name: Update the nodes one at a time
   hosts: quorum
   become: true
   gather_facts: false
   serial: 1
   tasks:
-    - name: Restart the node if it is outdated
+    - name: Update the node
       include_role:
         name: quorum
         tasks_from: restart
       when: quorum_state | default('present') == 'present'
+
+- name: Check the cluster
+  import_playbook: check.yaml

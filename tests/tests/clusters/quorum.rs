@@ -7,6 +7,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod membership;
+mod mistakes;
 
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
@@ -253,9 +254,9 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         plan.out,
         plan.err
     );
-    cluster.plan_with(&["-e", "quorum_gas_limit=0xE0000001"]).expect_exit(0);
     cluster.hosts.sh(2, "sed -i s/0xE0000000/0xE0000001/ /var/lib/quorum/genesis.json");
-    expect_refused(&cluster.plan_with(&["--limit", "quorum-2"]), "quorum-2", "different genesis");
+    let plan = cluster.plan_with(&["--limit", "quorum-2"]).expect_exit(2);
+    assert!(plan.resources("quorum-2").concat().contains("genesis.json"), "{}", plan.out);
     cluster.hosts.sh(
         2,
         &format!("cd /var/lib/quorum; echo >>data/static-nodes.json; rm genesis.json {BACKENDS}"),
@@ -286,8 +287,14 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let upgrade = cluster.checkout.path("geth-2");
     copy_as("24.4.1", &program("geth"), &upgrade).unwrap();
     let binary = format!("quorum_binary={}", upgrade.display());
+    // The test polls the Raft port, so the nodes must admit the whole test network.
+    let sources = format!(
+        "quorum_peer_sources={}0/24",
+        cluster.hosts.gateway().trim_end_matches(char::is_numeric)
+    );
+    cluster.apply(&["-e", &sources]).expect_exit(0);
     let (min_listening, polls) = cluster.hosts.min_listening_during(3, 50400, || {
-        cluster.engine(&["apply", "--yes"], "site.yaml", &["-e", &binary]).expect_exit(0);
+        cluster.apply(&["-e", &binary, "-e", &sources]).expect_exit(0);
     });
     assert!(
         min_listening >= 2 && polls > 10,
@@ -306,7 +313,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     }
     cluster.converge();
 
-    // A wiped node rejoins with a new ID.
+    // A wiped node rejoins with a new ID, also through members that --limit excludes.
     cluster.hosts.sh(1, "systemctl stop quorum && rm -rf /var/lib/quorum /etc/systemd/system/quorum.service && systemctl daemon-reload");
     let plan = cluster.plan(2);
     let planned = plan.resources("quorum-0 (delegated from quorum-1)");
@@ -321,15 +328,14 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
         plan.out
     );
     assert!(plan.resources("quorum-0").is_empty(), "{}", plan.out);
-    cluster.converge();
+    cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-1"]).expect_exit(0);
+    cluster.plan(0);
     assert_eq!(cluster.members(0), [1, 3, 4]);
     cluster.expect_blocks(2);
 
-    // A node joins through members that --limit excludes. The full run then adds it to their lists
-    // of backends.
+    // A new address joins only in a run that lets it through the members' firewalls.
     cluster.write_inventory(4, &[]);
-    cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-3"]).expect_exit(0);
-    assert_eq!(cluster.members(3), [1, 3, 4, 5]);
+    expect_refused(&cluster.plan_with(&["--limit", "quorum-3"]), "quorum-3", "run on all hosts");
     cluster.converge();
     assert_eq!(cluster.members(0), [1, 3, 4, 5]);
     assert_eq!(cluster.static_nodes(0), list, "the initial member list changed");

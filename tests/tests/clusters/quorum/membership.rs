@@ -21,14 +21,14 @@ impl Cluster {
 
     /// Saves a plan and applies it. Both must exit with `code`.
     #[track_caller]
-    fn apply_saved(&self, more: &[&str], code: i32) {
+    pub(super) fn apply_saved(&self, more: &[&str], code: i32) {
         self.engine(&["plan", "--out", "plan.json"], "site.yaml", more).expect_exit(code);
         let variables = more.chunks(2).filter(|option| option[0] == "-e").flatten().copied();
         self.run(&["apply", "plan.json"].into_iter().chain(variables).collect::<Vec<_>>())
             .expect_exit(code);
     }
 
-    fn apply(&self, more: &[&str]) -> Run {
+    pub(super) fn apply(&self, more: &[&str]) -> Run {
         self.engine(&["apply", "--yes"], "site.yaml", more)
     }
 

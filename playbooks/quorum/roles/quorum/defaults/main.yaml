@@ -11,7 +11,7 @@ quorum_bootnode_path: /usr/local/bin/bootnode
 quorum_user: quorum
 quorum_home: /var/lib/quorum
 
-# The address and ports that other nodes connect to.
+# The address and ports that other nodes connect to. They cannot change while the node is a member.
 quorum_address: "{{ private_ip | default(ansible_host) | default(inventory_hostname) }}"
 quorum_p2p_port: 21000
 quorum_raft_port: 50400
@@ -20,7 +20,7 @@ quorum_raft_port: 50400
 quorum_rpc_address: 127.0.0.1
 quorum_rpc_port: 22000
 
-# Genesis settings. An existing chain keeps the values that it was created with.
+# Genesis settings. They cannot change once the chain exists.
 # To correct them before any node has started, set `quorum_replace_genesis` for one apply.
 quorum_replace_genesis: false
 quorum_network_id: 10
@@ -42,8 +42,9 @@ quorum_expected: "{{ quorum_nodes | length }}"
 # A new node joins as a learner, and becomes a voter once it has synced the chain. Needs Quorum 2.4 or later.
 quorum_learner_first: true
 
-# Open the node's ports in the host's firewall.
+# Open the node's ports in the host's firewall. Only these sources can reach the peer and Raft ports.
 quorum_firewall: true
+quorum_peer_sources: "{{ groups['quorum'] | map('extract', hostvars, ['quorum_node', 'address']) | list }}"
 
 # The URL of a Consul-compatible catalog, e.g. http://127.0.0.1:8500, and the service name to register.
 quorum_catalog: ""
@@ -56,5 +57,5 @@ quorum_balancer: haproxy
 # Seconds to wait for the nodes to connect to each other.
 quorum_timeout: 60
 
-# Leave the restart of a node that is in service to restart.yaml. site.yaml sets this, and runs that file on one host at a time.
+# Leave the update of a node that is in service to restart.yaml. site.yaml sets this, and runs that file on one host at a time.
 quorum_restart_later: false

@@ -1,6 +1,6 @@
 # The key and the chain are the last means to recover a cluster that has lost its majority.
 - name: Verify that the cluster continues without the node
-  when: quorum_started.stat.exists and quorum_survivors | length > 0
+  when: quorum_has_log and quorum_survivors | length > 0
   delegate_to: "{{ quorum_witness }}"
   block:
     - name: Check that the cluster does not list the node
@@ -50,9 +50,10 @@
     name: quorum
     state: absent
 
-- name: Close the ports
+- name: Remove the firewall rules
   firewall:
-    ports: "{{ quorum_ports }}"
+    ports: "{{ quorum_peer_ports + quorum_client_ports }}"
+    sources: "{{ [quorum_peer_sources, 'any'] | flatten }}"
     state: absent
   when: quorum_firewall | bool
 

@@ -1,6 +1,10 @@
+- name: Record where the node answers
+  set_fact:
+    quorum_url: "{{ quorum_url | default(quorum_rpc) }}"
+
 - name: Check that every node is a member
   uri:
-    url: "{{ quorum_url | default(quorum_rpc) }}"
+    url: "{{ quorum_url }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: raft_cluster, params: []}
@@ -21,9 +25,12 @@
   delay: 1
   changed_when: false
 
+- name: Check the node's health
+  import_tasks: health.yaml
+
 - name: Send a transaction
   uri:
-    url: "{{ quorum_url | default(quorum_rpc) }}"
+    url: "{{ quorum_url }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: eth_sendRawTransaction, params: ["{{ quorum_transaction }}"]}
@@ -34,7 +41,7 @@
 
 - name: Wait until the transaction is in a block on every node
   uri:
-    url: "{{ quorum_url | default(quorum_rpc) }}"
+    url: "{{ quorum_url }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: eth_getTransactionReceipt, params: ["{{ quorum_sent.json.result }}"]}
@@ -45,22 +52,13 @@
   changed_when: false
   when: quorum_transaction is defined
 
-- name: Read the newest block
-  uri:
-    url: "{{ quorum_url | default(quorum_rpc) }}"
-    method: POST
-    body_format: json
-    body: {jsonrpc: "2.0", id: 1, method: eth_blockNumber, params: []}
-  register: quorum_newest
-  changed_when: false
-
 - name: Read the node's status
   uri:
-    url: "{{ quorum_url | default(quorum_rpc) }}"
+    url: "{{ quorum_url }}"
     method: POST
     body_format: json
     body: {jsonrpc: "2.0", id: 1, method: "{{ item }}", params: []}
-  loop: [admin_nodeInfo, raft_role, net_peerCount]
+  loop: [admin_nodeInfo, raft_role, net_peerCount, eth_blockNumber]
   register: quorum_report
   changed_when: false
 
@@ -68,7 +66,7 @@
   set_fact:
     quorum_summary: >-
       {{ inventory_hostname }}: {{ quorum_reported.admin_nodeInfo.name }}, {{ quorum_reported.raft_role }},
-      peers {{ quorum_reported.net_peerCount | int(base=16) }}, height {{ quorum_newest.json.result | int(base=16) }}
+      peers {{ quorum_reported.net_peerCount | int(base=16) }}, height {{ quorum_reported.eth_blockNumber | int(base=16) }}
   vars:
     quorum_reported: "{{ dict(quorum_report.results | map(attribute='item') | zip(quorum_report.results | map(attribute='json.result'))) }}"
 
@@ -79,24 +77,3 @@
       {{ node.quorum_summary }}
       {% endfor %}
   run_once: true
-
-- name: Read the block that all nodes have
-  uri:
-    url: "{{ quorum_url | default(quorum_rpc) }}"
-    method: POST
-    body_format: json
-    body:
-      jsonrpc: "2.0"
-      id: 1
-      method: eth_getBlockByNumber
-      params:
-        - "0x{{ '%x' | format(quorum_in_run | map('extract', hostvars, ['quorum_newest', 'json', 'result']) | map('int', base=16) | min) }}"
-        - false
-  register: quorum_block
-  changed_when: false
-
-- name: Check that all nodes have the same block
-  assert:
-    that: quorum_in_run | map('extract', hostvars, ['quorum_block', 'json', 'result', 'hash']) | unique | list | length == 1
-    fail_msg: the nodes have different blocks
-    quiet: true

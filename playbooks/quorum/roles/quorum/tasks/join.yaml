@@ -10,6 +10,24 @@
         fail_msg: the cluster exists, but none of its nodes answers, so {{ inventory_hostname }} cannot join; start them first
         quiet: true
 
+    # geth would never extend a new chain under an old log, yet keep voting. The previous member has been removed by now.
+    - name: Discard what is left of a previous member
+      when: not quorum_node.is_joining and quorum_parts.results[:2] | selectattr('stat.exists') | list | length > 0
+      block:
+        - name: Stop the previous member
+          systemd_unit:
+            name: quorum
+            state: absent
+
+        - name: Delete its log and chain
+          file:
+            path: "{{ quorum_data }}/{{ item }}"
+            state: absent
+          loop: [raft-wal, raft-snap, quorum-raft-state, geth]
+
+    - name: Initialise the new node
+      include_tasks: init.yaml
+
     # The next run can then tell a member that has never started from one that has lost its log.
     - name: Mark the join as unfinished
       copy:

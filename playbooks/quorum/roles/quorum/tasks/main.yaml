@@ -5,6 +5,13 @@
   include_tasks: present.yaml
   when: quorum_state == 'present'
 
+# It votes until it has left, so the new nodes must be able to reach it.
+- name: Open the ports of a leaving member
+  firewall:
+    ports: "{{ quorum_peer_ports }}"
+    sources: "{{ quorum_peer_sources }}"
+  when: quorum_state == 'absent' and quorum_is_member and quorum_joining | length > 0 and quorum_firewall | bool
+
 # Raft drops a membership change while another is pending. Every host therefore follows the next three loops, and only one acts at a time.
 - name: Remove the stopped members that are no longer wanted
   include_tasks: remove.yaml
@@ -37,7 +44,12 @@
 # The check counts the members, so it must follow the removal of other nodes.
 - name: Check the nodes
   include_tasks: check.yaml
-  when: quorum_state == 'present'
+  when: quorum_state == 'present' and not quorum_restart_later | bool
+
+# The nodes in service are checked after their update, which may be what repairs them.
+- name: Check a node that has just started
+  include_tasks: health.yaml
+  when: quorum_state == 'present' and quorum_is_unproven | default(false)
 
 - name: List the nodes for load balancers
   template:

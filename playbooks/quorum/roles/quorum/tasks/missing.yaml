@@ -26,13 +26,14 @@
 
     - name: Check whether the other nodes have been members
       stat:
-        path: "{{ quorum_inventory[item].home }}/data/raft-wal"
-      loop: "{{ quorum_missing }}"
-      delegate_to: "{{ item }}"
+        path: "{{ quorum_inventory[item.0].home }}/data/{{ item.1 }}"
+        get_checksum: false
+      loop: "{{ quorum_missing | product(quorum_part_paths) | list }}"
+      delegate_to: "{{ item.0 }}"
       run_once: true
       ignore_unreachable: true
       failed_when: false
-      register: quorum_missing_started
+      register: quorum_missing_parts
 
     - name: Read the files of the other members
       slurp:
@@ -42,17 +43,6 @@
       run_once: true
       failed_when: false
       register: quorum_missing_files
-
-    - name: Read the genesis of the other members
-      genesis:
-        path: "{{ quorum_inventory[item].home }}/genesis.json"
-        data: "{{ quorum_inventory[item].home }}/data/geth/chaindata"
-        state: own
-        part: "{{ quorum_genesis.own_text }}"
-      loop: "{{ quorum_missing_members }}"
-      delegate_to: "{{ item }}"
-      run_once: true
-      register: quorum_missing_genesis
 
     - name: Request the member list from the other members
       uri:
@@ -71,9 +61,8 @@
 
     - name: Record the state of the other members
       set_fact:
-        quorum_started: {stat: {exists: true}}
+        quorum_is_member: true
         quorum_joined: {stat: {exists: "{{ quorum_files[0].content is defined }}"}}
-        quorum_genesis: "{{ quorum_missing_genesis.results | selectattr('item', 'equalto', item) | first }}"
         quorum_list_file: {content: "{{ quorum_files[1].content | default('') }}"}
         quorum_members: {json: "{{ (quorum_missing_answers.results | selectattr('item', 'equalto', item) | first).json | default({}) }}"}
       vars:
@@ -99,9 +88,23 @@
         quiet: true
       when: quorum_state == 'present' and quorum_joins
 
-    # The majority decides which version of the list is right, and an unreachable node could change the majority. The `genesis` module
-    # compares the genesis later.
-    - name: Check that the members agree on the genesis and the node list
+    # This run does not change their firewalls, which admit only the hosts of the last full run.
+    - name: Check that the members outside this run admit the node
+      wait_for:
+        host: "{{ item.hostname }}"
+        port: "{{ item.raftPort }}"
+        timeout: 5
+        msg: "{{ inventory_hostname }} cannot connect to {{ item.hostname }}. To let it through the firewall, run on all hosts"
+      loop: "{{ quorum_cluster }}"
+      loop_control:
+        label: "{{ item.raftId }}"
+      check_mode: false
+      when:
+        - quorum_state == 'present' and quorum_joins and item.nodeActive | default(false)
+        - item.hostname in quorum_missing | map('extract', quorum_inventory, 'address') | list
+
+    # The majority decides which version of the list is right, and an unreachable node could change the majority.
+    - name: Check that the members agree on the node list
       assert:
         that:
           - quorum_inspected | rejectattr('quorum_joined.stat.exists') | map(attribute='quorum_list_file.content', default='')

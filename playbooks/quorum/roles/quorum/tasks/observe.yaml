@@ -4,10 +4,16 @@
     fail_msg: set quorum_state to present or absent
     quiet: true
 
-- name: Check whether the node has been a member
+- name: Look for the node's log, chain and key
   stat:
-    path: "{{ quorum_data }}/raft-wal"
-  register: quorum_started
+    path: "{{ quorum_data }}/{{ item }}"
+    get_checksum: false
+  loop: "{{ quorum_part_paths }}"
+  register: quorum_parts
+
+- name: Record whether the node has been a member
+  set_fact:
+    quorum_is_member: "{{ quorum_parts.results | map(attribute='stat.exists') | list is all }}"
 
 - name: Check whether the node joined an existing cluster
   stat:
@@ -32,7 +38,7 @@
   check_mode: false
   changed_when: false
   failed_when: false
-  when: quorum_started.stat.exists
+  when: quorum_is_member
 
 - name: Record the node's RPC address
   set_fact:
@@ -43,21 +49,13 @@
       id: "{{ quorum_key_file.content | default('') | b64decode | trim }}"
       address: "{{ quorum_address }}"
       raft_port: "{{ quorum_raft_port }}"
-      is_joining: "{{ quorum_unfinished.stat.exists }}"
-
-- name: Read the node's genesis
-  genesis:
-    path: "{{ quorum_home }}/genesis.json"
-    data: "{{ quorum_data }}/geth/chaindata"
-    state: own
-    part: "{{ lookup('template', 'genesis.json.j2') }}"
-  register: quorum_genesis
+      is_joining: "{{ quorum_unfinished.stat.exists and quorum_has_key and not quorum_has_log }}"
 
 - name: Read the initial node list
   slurp:
     path: "{{ quorum_data }}/static-nodes.json"
   register: quorum_list_file
-  when: quorum_started.stat.exists
+  when: quorum_is_member
   failed_when: false
 
 # This request is read-only, so it also runs during a plan.
@@ -72,8 +70,9 @@
   check_mode: false
   changed_when: false
   failed_when: false
-  when: quorum_started.stat.exists
+  when: quorum_is_member
 
+# The retries outlast an election, during which all nodes would otherwise be updated together.
 - name: Check whether the node is in service
   uri:
     url: "{{ quorum_url }}"
@@ -82,10 +81,13 @@
     body: {jsonrpc: "2.0", id: 1, method: raft_leader, params: []}
     timeout: 5
   register: quorum_serving
+  until: quorum_serving.json.error is not defined or quorum_serving.attempts > 5
+  retries: 6
+  delay: 1
   check_mode: false
   changed_when: false
   failed_when: false
-  when: quorum_restart_later | bool and quorum_started.stat.exists
+  when: quorum_restart_later | bool and quorum_is_member
 
 - name: List the nodes that are not in this run
   set_fact:
@@ -94,6 +96,16 @@
 - name: Inspect the nodes that are not in this run
   include_tasks: missing.yaml
   when: quorum_missing | length > 0
+
+- name: Check that a node with missing parts has a cluster to rejoin
+  assert:
+    that: quorum_old | length > 0
+    fail_msg: >-
+      {{ inventory_hostname }} has a Raft log but has lost its chain or its key, and no other node has all three. Restore {{ quorum_data }}
+      on a majority of the nodes
+    quiet: true
+  any_errors_fatal: true
+  when: quorum_state == 'present' and quorum_has_log
 
 # Otherwise the others would keep counting the node as a voter.
 - name: Check that a remaining node can remove this one from the cluster
@@ -104,7 +116,7 @@
     quiet: true
   any_errors_fatal: true
   when:
-    - quorum_state == 'absent' and quorum_started.stat.exists
+    - quorum_state == 'absent' and quorum_is_member
     - quorum_remaining | intersect(quorum_old + quorum_uninspected) | length > 0
 
 - name: Compare the members with the inventory
@@ -131,7 +143,28 @@
       {{ inventory_hostname }} has been removed from the cluster, and its Raft ID cannot be used again. To rejoin, apply with
       `quorum_state: absent` for this host, and then without it
     quiet: true
-  when: quorum_state == 'present' and quorum_started.stat.exists and quorum_roster | selectattr('leads') | list | length > 0
+  when: quorum_state == 'present' and quorum_is_member and quorum_roster | selectattr('leads') | list | length > 0
+
+# Raft keeps a member's address and ports in its log, so the others would go on using the old ones.
+- name: Check that the node keeps its address and ports
+  assert:
+    that: quorum_known_endpoint in [[], [quorum_address, quorum_p2p_port | string, quorum_raft_port | string]]
+    fail_msg: >-
+      the quorum_address, quorum_p2p_port and quorum_raft_port of {{ inventory_hostname }} must stay {{ quorum_known_endpoint | join(', ') }}
+      while it is a member. To change them, remove the node with `quorum_state: absent`, and add it again
+    quiet: true
+  any_errors_fatal: true
+  when: quorum_state == 'present' and (quorum_is_member or quorum_node.is_joining)
+
+# Without `raft-id`, geth takes its position in the list of founders as its ID.
+- name: Check that the node has its Raft ID
+  assert:
+    that: quorum_node.id in (quorum_kept_list | from_json)[quorum_own_members[0].id - 1] | default('')
+    fail_msg: "{{ inventory_hostname }} has lost its Raft ID. Write {{ quorum_own_members[0].id }} to {{ quorum_home }}/raft-id"
+    quiet: true
+  when:
+    - quorum_state == 'present' and quorum_is_member and not quorum_joined.stat.exists
+    - quorum_own_members | length > 0 and quorum_kept_list | length > 0
 
 - name: Check that the cluster supports learners
   assert:

@@ -15,75 +15,74 @@
     mode: "0750"
   loop: ["{{ quorum_home }}", "{{ quorum_data }}"]
 
-- name: Write the chain's original genesis
+- name: Write the genesis
   genesis:
     path: "{{ quorum_home }}/genesis.json"
-    data: "{{ quorum_data }}/geth/chaindata"
-    parts: "{{ groups['quorum'] | map('extract', hostvars) | map(attribute='quorum_genesis', default=none) | list }}"
+    founders: quorum
+    part: "{{ quorum_base_genesis }}"
     merge: []
+    set:
+      config.chainId: "{{ quorum_network_id }}"
+      gasLimit: "{{ quorum_gas_limit }}"
+      alloc: "{{ quorum_alloc }}"
     replace: "{{ quorum_replace_genesis }}"
+    data: "{{ quorum_data }}/geth/chaindata"
+    identity: ["{{ quorum_home }}/raft-id", "{{ quorum_data }}/static-nodes.json", "{{ quorum_data }}/nodekey.id"]
+    removal_hint: "set `quorum_state: absent` for its host and apply"
     owner: "{{ quorum_user }}"
     group: "{{ quorum_user }}"
     mode: "0644"
 
-- name: Install the programs
-  binary:
-    path: "{{ item.path }}"
-    src: "{{ item.src }}"
-  loop:
-    - {path: "{{ quorum_path }}", src: "{{ quorum_binary }}"}
-    - {path: "{{ quorum_bootnode_path }}", src: "{{ quorum_bootnode_binary }}"}
-
-- name: Generate the node's key
-  command:
-    cmd: runuser -u {{ quorum_user }} -- {{ quorum_bootnode_path }} --genkey {{ quorum_data }}/nodekey
-    creates: "{{ quorum_data }}/nodekey"
-  register: quorum_key
-
-- name: Check whether the node's ID has been saved
-  stat:
-    path: "{{ quorum_data }}/nodekey.id"
-  register: quorum_id_file
-
-- name: Save the node's ID
-  include_tasks: id.yaml
-  when: quorum_key is changed or not quorum_id_file.stat.exists
-
-- name: Read the node's id
-  slurp:
-    path: "{{ quorum_data }}/nodekey.id"
-  register: quorum_id
-
-- name: Record the node's peer URL
-  set_fact:
-    quorum_enode: enode://{{ quorum_own_key }}@{{ quorum_address }}:{{ quorum_p2p_port }}?discport=0&raftport={{ quorum_raft_port }}
-
-- name: Wait until the expected number of nodes has registered
-  assert:
-    that: quorum_nodes | map('extract', hostvars) | selectattr('quorum_enode', 'defined') | list | length >= quorum_expected | int
-    fail_msg: not all of the {{ quorum_expected }} nodes expected have registered; a cluster would start without the others
-    quiet: true
-  when: quorum_old | length == 0
-
-- name: Create the genesis block
-  command:
-    cmd: runuser -u {{ quorum_user }} -- {{ quorum_path }} --datadir {{ quorum_data }} init {{ quorum_home }}/genesis.json
-    creates: "{{ quorum_data }}/geth/chaindata"
-
-- name: Write the list of nodes
-  copy:
-    content: "{{ quorum_kept_list if quorum_kept_list and not quorum_joins and not quorum_joined.stat.exists else lookup('template', 'static-nodes.json.j2') }}"
-    dest: "{{ quorum_data }}/static-nodes.json"
-    owner: "{{ quorum_user }}"
-    group: "{{ quorum_user }}"
-    mode: "0644"
-
-- name: Open the node's ports
-  firewall:
-    ports: "{{ quorum_ports }}"
+- name: Configure the firewall
   when: quorum_firewall | bool
+  block:
+    - name: Look for nft
+      stat:
+        path: /usr/sbin/nft
+        get_checksum: false
+      register: quorum_nft
+
+    # Without a running firewall, only nft can restrict a port. Debian's cloud images have neither it nor package lists.
+    - name: Install nftables
+      package:
+        name: nftables
+        update_cache: true
+      when: not quorum_nft.stat.exists
+
+    # `firewall` finds the rules of former sources by the task's name and file, so keep both.
+    - name: Open the node's ports
+      firewall:
+        ports: "{{ quorum_peer_ports }}"
+        sources: "{{ quorum_peer_sources }}"
+
+    - name: Open the JSON-RPC port
+      firewall:
+        ports: "{{ quorum_client_ports }}"
+      when: quorum_client_ports | length > 0
+
+# Only this role runs it.
+- name: Install bootnode
+  binary:
+    path: "{{ quorum_bootnode_path }}"
+    src: "{{ quorum_bootnode_binary }}"
+
+# A node that is not in service has nothing to lose, and may need the update to recover.
+- name: Prepare a node that does not wait for its wave
+  when: not quorum_is_serving
+  block:
+    - name: Hold back the other nodes until this one is healthy
+      set_fact:
+        quorum_is_unproven: true
+
+    - name: Install the program
+      import_tasks: program.yaml
 
 # New nodes start later, one at a time.
 - name: Start a founding or existing member
-  include_tasks: run.yaml
   when: not quorum_joins
+  block:
+    - name: Initialise the node
+      include_tasks: init.yaml
+
+    - name: Start the node
+      include_tasks: run.yaml

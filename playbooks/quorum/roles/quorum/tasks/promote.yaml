@@ -1,24 +1,5 @@
-- name: Read a member's block height
-  uri:
-    url: "{{ hostvars[quorum_gateway].quorum_url }}"
-    method: POST
-    body_format: json
-    body: {jsonrpc: "2.0", id: 1, method: eth_blockNumber, params: []}
-  delegate_to: "{{ quorum_gateway }}"
-  register: quorum_height
-  changed_when: false
-
 - name: Wait until the learner has caught up
-  uri:
-    url: "{{ quorum_url }}"
-    method: POST
-    body_format: json
-    body: {jsonrpc: "2.0", id: 1, method: eth_blockNumber, params: []}
-  register: quorum_own_height
-  until: quorum_own_height.json.result | default('0x0') | int(base=16) >= quorum_height.json.result | int(base=16)
-  retries: "{{ quorum_timeout }}"
-  delay: 1
-  changed_when: false
+  import_tasks: health.yaml
 
 - name: Make the learner a voter
   vars:

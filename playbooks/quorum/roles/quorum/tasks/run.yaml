@@ -4,16 +4,15 @@
   register: quorum_raft_id
   when: quorum_joins or quorum_joined.stat.exists
 
-# A node that is not in service has nothing to lose, and may need the restart to recover.
-- name: Run the node
-  import_tasks: unit.yaml
-  vars:
-    quorum_restart_now: "{{ quorum_serving.json.result is not defined }}"
+- name: Start a node that does not wait for its wave
+  when: not quorum_is_serving
+  block:
+    - name: Run the node
+      import_tasks: unit.yaml
 
-- name: Record where a node that has just started answers
-  set_fact:
-    quorum_url: "{{ quorum_rpc }}"
-  when: quorum_serving.json.result is not defined
+    - name: Record where the node answers
+      set_fact:
+        quorum_url: "{{ quorum_rpc }}"
 
 - name: Register in the catalog
   include_tasks: register.yaml
@@ -37,7 +36,7 @@
   file:
     path: "{{ quorum_home }}/joining"
     state: absent
-  when: quorum_joins or quorum_node.is_joining
+  when: quorum_joins or quorum_unfinished.stat.exists
 
 - name: Promote a learner to a voter
   include_tasks: promote.yaml

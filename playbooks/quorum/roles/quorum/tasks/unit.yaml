@@ -6,6 +6,8 @@
       Description: Quorum node
       Wants: network-online.target
       After: network-online.target
+      # geth would create a missing key or chain, and use it with the old Raft log.
+      AssertPathExists: ["{{ quorum_data }}/nodekey", "{{ quorum_data }}/geth/chaindata"]
     service:
       User: "{{ quorum_user }}"
       WorkingDirectory: "{{ quorum_home }}"
@@ -23,5 +25,4 @@
     watch:
       - "{{ quorum_data }}/static-nodes.json"
       - "{{ quorum_data }}/nodekey"
-    restart_on_change: "{{ quorum_restart_now }}"
   register: quorum_unit

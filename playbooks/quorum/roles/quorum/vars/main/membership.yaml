@@ -15,14 +15,18 @@ quorum_remaining: "{{ groups['quorum'] | reject('in', quorum_leaving) | list }}"
 # The hosts on which the cluster continues. If there are none, the run removes the whole cluster.
 quorum_survivors: "{{ quorum_remaining | select('in', quorum_old + quorum_uninspected + ansible_play_hosts_all) | list }}"
 
-# The responding nodes, best first for changing the membership: a learner may not, and a node without a leader may have an outdated list.
+# The responding nodes, best first for changing the membership: a learner may not, and a node that is cut off or has no leader
+# cannot. A former leader that is cut off still reports itself as the minter.
 quorum_gateways: >-
   {%- set ranked = [] -%}
   {%- for host in quorum_living -%}
   {%- set members = hostvars[host].quorum_members.json.result -%}
-  {%- set learners = members | selectattr('role', 'defined') | selectattr('role', 'equalto', 'learner') | map(attribute='hostname', default='') -%}
+  {%- set learners = members | selectattr('role', 'defined') | selectattr('role', 'equalto', 'learner') | list -%}
   {%- set has_leader = 'minter' in members | map(attribute='role', default='minter') | list -%}
-  {%- set rank = (4 if hostvars[host].quorum_node.address in learners | list else 0) + (0 if has_leader else 2) + (1 if host in quorum_leaving else 0) -%}
+  {%- set voters = members | rejectattr('raftId', 'in', learners | map(attribute='raftId') | list) | map(attribute='nodeActive', default=true) | list -%}
+  {%- set is_learner = hostvars[host].quorum_node.address in learners | map(attribute='hostname') | list -%}
+  {%- set is_cut_off = voters | select | list | length * 2 <= voters | length -%}
+  {%- set rank = (8 if is_learner else 0) + (4 if is_cut_off else 0) + (0 if has_leader else 2) + (1 if host in quorum_leaving else 0) -%}
   {%- set _ = ranked.append({'host': host, 'rank': rank}) -%}
   {%- endfor -%}
   {{ ranked | sort(attribute='rank') | map(attribute='host') | list }}
@@ -35,7 +39,7 @@ quorum_cluster: "{{ hostvars[quorum_gateway].quorum_members.json.result if quoru
 # Each member with its inventory host, and its `status`:
 #   kept     it stays
 #   leaving  its host is marked as absent
-#   wiped    its host has lost the Raft log, so it must rejoin with a new ID
+#   wiped    its host has lost the Raft log, the chain or the key, so it must rejoin with a new ID
 #   unknown  no host of the inventory has its key or address
 quorum_compared: >-
   {%- set compared = [] -%}
@@ -52,6 +56,7 @@ quorum_compared: >-
   {%- set status = 'unknown' if not host else 'leaving' if host in quorum_leaving
         else 'wiped' if host in ansible_play_hosts and host not in quorum_old and not resumes else 'kept' -%}
   {%- set _ = compared.append({'id': member.raftId, 'key': member.nodeId, 'address': address, 'host': host, 'status': status,
+                               'endpoint': [address, member.p2pPort | string, member.raftPort | string],
                                'leads': member.role | default('') == 'minter',
                                'active': status != 'wiped' and member.nodeActive | default(not host or host in quorum_living)}) -%}
   {%- endfor -%}
@@ -73,3 +78,34 @@ quorum_joining: "{{ quorum_resuming + quorum_remaining | reject('in', quorum_old
 
 # The latest member list that a task has requested. A node that is not a member returns an empty list.
 quorum_listed: "{{ quorum_view.json.result | default([], true) }}"
+# Whether each voter of that list is active.
+quorum_voters: >-
+  {%- set voters = [] -%}
+  {%- for member in quorum_listed if member.role | default('') != 'learner' -%}
+  {%- set _ = voters.append(member.nodeActive | default(true)) -%}
+  {%- endfor -%}
+  {{ voters }}
+# The addresses of its active members. Before 2.5, only the nodes that did not answer at the start of the run are known to be down.
+quorum_active_members: >-
+  {%- set active = [] -%}
+  {%- set silent = quorum_roster | default([]) | rejectattr('active') | map(attribute='id') | list -%}
+  {%- for member in quorum_listed if member.nodeActive | default(member.raftId not in silent) -%}
+  {%- set _ = active.append(member.hostname | default(member.ip)) -%}
+  {%- endfor -%}
+  {{ active }}
+# The highest block that a node has reported, or any genesis block if none has answered.
+quorum_highest: >-
+  {%- set highest = namespace(block={'number': '0x0', 'hash': none}, height=-1) -%}
+  {%- for block in quorum_heads.results | selectattr('json.result.number', 'defined') | map(attribute='json.result') -%}
+  {%- if block.number | int(base=16) > highest.height -%}
+  {%- set highest.block = {'number': block.number, 'hash': block.hash} -%}
+  {%- set highest.height = block.number | int(base=16) -%}
+  {%- endif -%}
+  {%- endfor -%}
+  {{ highest.block }}
+
+# The address, peer port and Raft port under which the cluster knows this node. The node's own list has them if no member responds.
+quorum_known_endpoint: >-
+  {{ (quorum_roster | selectattr('key', 'equalto', quorum_node.id) | map(attribute='endpoint') | list
+      + quorum_list_file.content | default('') | b64decode
+        | regex_findall('//' ~ quorum_node.id ~ '@([^:]+):([0-9]+)[?][^"]*raftport=([0-9]+)') | map('list') | list + [[]]) | first }}

@@ -10,6 +10,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 const GENESIS: &str = "geth/chaindata/genesis.json";
+const HEIGHT: &str = "geth/chaindata/height";
 const STATE: &str = "raft-wal/state.json";
 const LOG: &str = "raft-wal/log";
 
@@ -118,11 +119,12 @@ pub(crate) fn static_nodes(datadir: &Path) -> Result<Vec<String>, Error> {
 pub(crate) struct Storage {
     state: PathBuf,
     log: PathBuf,
+    height: PathBuf,
 }
 
 impl Storage {
     pub(crate) fn new(datadir: &Path) -> Storage {
-        Storage { state: datadir.join(STATE), log: datadir.join(LOG) }
+        Storage { state: datadir.join(STATE), log: datadir.join(LOG), height: datadir.join(HEIGHT) }
     }
 
     /// Reads the state and the log. Returns `None` before the first start.
@@ -134,6 +136,15 @@ impl Storage {
         let entries =
             complete_lines.map(|line| parse(&self.log, line)).collect::<Result<_, _>>()?;
         Ok(Some((parse(&self.state, &text)?, entries)))
+    }
+
+    /// Returns the number of the chain's newest block. The blocks themselves are in the log.
+    pub(crate) fn height(&self) -> Result<usize, Error> {
+        read(&self.height)?.map_or(Ok(0), |text| parse(&self.height, &text))
+    }
+
+    pub(crate) fn save_height(&self, height: usize) -> Result<(), Error> {
+        write(&self.height, &height.to_string())
     }
 
     pub(crate) fn save(&self, state: &State) -> Result<(), Error> {

@@ -1,4 +1,4 @@
-//! A stand-in for GoQuorum's `geth` with Raft, which is not available to the tests. It has the same
+//! A stand-in for GoQuorum's `geth` with Raft. It has the same
 //! options, files, ports and JSON-RPC, with real keys, real elections and a real log of members and
 //! blocks, replicated between real processes.
 //!
@@ -7,7 +7,8 @@
 //! Unlike the original, it has no virtual machine, accepts any string as a transaction, hashes
 //! JSON, and uses its own JSON-lines protocol between nodes. As with Quorum's Raft, a block is
 //! created only if there are transactions. Where Quorum would hang, on a wrong node list or a start
-//! before `raft_addPeer`, this program exits with an explanation.
+//! before `raft_addPeer`, this program exits with an explanation. Like Quorum, it keeps running with
+//! ports that differ from its enode, and as a voter whose chain no longer grows if that was deleted.
 
 mod datadir;
 mod node;

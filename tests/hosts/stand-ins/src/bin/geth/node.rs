@@ -66,11 +66,6 @@ pub(crate) fn run(datadir: &Path, options: &Options, is_release_2_2_5: bool) -> 
     let enode = local_enode.ok_or_else(|| {
         Error::Message("failed to find this node's enode in static-nodes.json".into())
     })?;
-    if (enode.port, enode.raft_port) != (options.port, options.raftport) {
-        return Err(Error::Message(
-            "the ports do not match this node's enode in static-nodes.json".into(),
-        ));
-    }
     let block_time = Duration::from_millis(options.raftblocktime);
     let start = StartOptions {
         enode: enode.clone(),

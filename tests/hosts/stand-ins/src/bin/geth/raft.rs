@@ -1,7 +1,7 @@
 //! A Raft member: elections, log replication and membership checks.
 //!
 //! It follows Raft's rules: one vote per term, the most up-to-date log wins, an entry is committed
-//! once a majority of voters has it, and a leader that cannot reach a majority steps down.
+//! once a majority of voters has it. As in GoQuorum, a leader that is cut off keeps its role.
 //! Membership changes go through the log, one at a time. As in GoQuorum, the caller gets an answer
 //! before a change is committed, and the leader silently drops a change while another is pending.
 
@@ -43,9 +43,8 @@ pub(crate) struct RaftState {
     log: Vec<Entry>,
     election_timer_start: Instant,
     election_timeout: Duration,
-    /// Per member: its log length, when it last responded, and whether a message is in flight.
+    /// Per member: its log length, and whether a message is in flight.
     log_lengths: BTreeMap<u16, usize>,
-    last_response_at: BTreeMap<u16, Instant>,
     in_flight: BTreeSet<u16>,
     /// Removed members that are still being notified of their removal.
     leaving: BTreeMap<u16, (Enode, Instant)>,
@@ -137,6 +136,9 @@ impl Raft {
             .map_err(to_message)?;
         let mut replicated = ReplicatedState::new(&persistent.initial, &start.genesis)?;
         log.iter().take(persistent.commit).for_each(|entry| replicated.apply(&entry.change));
+        let stored_blocks = storage.height().map_err(to_message)? + 1;
+        replicated.has_lost_blocks = stored_blocks < replicated.blocks.len();
+        replicated.blocks.truncate(stored_blocks);
         let raft_state = RaftState {
             replicated,
             role: Role::Follower,
@@ -146,7 +148,6 @@ impl Raft {
             election_timer_start: Instant::now(),
             election_timeout: random_election_timeout(),
             log_lengths: BTreeMap::new(),
-            last_response_at: BTreeMap::new(),
             in_flight: BTreeSet::new(),
             leaving: BTreeMap::new(),
             proposal: None,
@@ -239,7 +240,6 @@ impl Raft {
             println!("{} leads term {term}", self.id);
             (state.role, state.leader) = (Role::Leader, Some(self.id));
             state.log_lengths = BTreeMap::new();
-            state.last_response_at = voters.iter().map(|id| (*id, Instant::now())).collect();
             self.append(state, Change::Lead);
         }
     }
@@ -313,6 +313,9 @@ impl Raft {
             }
             state.replicated.apply(&change);
         }
+        if let Err(error) = self.storage.save_height(state.replicated.blocks.len() - 1) {
+            exit_with_error(&error.to_string());
+        }
         state.persistent.commit = to;
         self.save(state);
         let local_member = state.replicated.members.get(&self.id);
@@ -321,21 +324,14 @@ impl Raft {
         }
     }
 
-    /// Does the leader's periodic work: steps down if it is removed or has lost its majority,
+    /// Does the leader's periodic work: steps down if it is removed,
     /// appends a block or a proposal that is due, and sends entries to the other members.
     fn leader_tick(self: &Arc<Self>, state: &mut RaftState) {
         let voters = state.replicated.voters();
-        let is_reachable = |id: &&u16| {
-            **id == self.id
-                || state
-                    .last_response_at
-                    .get(*id)
-                    .is_some_and(|at| at.elapsed() < ELECTION_TIMEOUT * 2)
-        };
         // A removed leader first notifies the other members.
         let has_left = !voters.contains(&self.id)
             && state.leaving.get(&self.id).is_none_or(|(_, at)| at.elapsed() > ELECTION_TIMEOUT);
-        if has_left || voters.iter().filter(is_reachable).count() * 2 <= voters.len() {
+        if has_left {
             println!("{} steps down", self.id);
             (state.election_timer_start, state.election_timeout) =
                 (Instant::now(), random_election_timeout());
@@ -394,7 +390,6 @@ impl Raft {
             {
                 return;
             }
-            state.last_response_at.insert(id, Instant::now());
             state.log_lengths.insert(id, response.has);
             if response.agrees {
                 raft.advance_commit_index(&mut state);

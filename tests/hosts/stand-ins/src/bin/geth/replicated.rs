@@ -50,6 +50,8 @@ pub(crate) struct ReplicatedState {
     pub(crate) members: BTreeMap<u16, Member>,
     pub(crate) removed: BTreeSet<u16>,
     pub(crate) blocks: Vec<Block>,
+    /// True if the chain lacks blocks that the log has committed, so that no later block extends it.
+    pub(crate) has_lost_blocks: bool,
 }
 
 /// Hashes a string and formats it as geth does. The stand-in hashes JSON, whereas geth hashes RLP.
@@ -71,7 +73,12 @@ impl ReplicatedState {
             time: 0,
         };
         let members = initial.iter().enumerate().map(member).collect::<Result<_, String>>()?;
-        Ok(ReplicatedState { members, removed: BTreeSet::new(), blocks: vec![first] })
+        Ok(ReplicatedState {
+            members,
+            removed: BTreeSet::new(),
+            blocks: vec![first],
+            has_lost_blocks: false,
+        })
     }
 
     /// Returns the ID for a new member. It is not reserved, so concurrent callers get the same one.
@@ -95,6 +102,7 @@ impl ReplicatedState {
     pub(crate) fn apply(&mut self, change: &Change) {
         match change {
             Change::Lead => {}
+            Change::Block { .. } if self.has_lost_blocks => println!("Non-extending block"),
             Change::Block { transactions, time } => {
                 let parent = self.head().hash.clone();
                 let hash = keccak(&json!([parent, transactions, time]).to_string());

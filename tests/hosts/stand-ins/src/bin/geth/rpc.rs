@@ -3,6 +3,7 @@
 use crate::node::Node;
 use crate::raft::Role;
 use crate::replicated::{Change, keccak};
+use crate::wire;
 use serde_json::{Value, json};
 use stand_ins::http::Request;
 
@@ -133,14 +134,13 @@ fn cluster(node: &Node) -> Value {
     if !node.is_release_2_2_5 && !members.contains_key(&node.raft.id) {
         return json!([]);
     }
-    let connected = node.links.connected();
     let describe = |(id, member): (&u16, &crate::replicated::Member)| {
         let enode = &member.enode;
         if node.is_release_2_2_5 {
             return json!({"raftId": id, "nodeId": enode.id, "ip": enode.host, "p2pPort": enode.port, "raftPort": enode.raft_port});
         }
         json!({"raftId": id, "nodeId": enode.id, "hostname": enode.host, "p2pPort": enode.port, "raftPort": enode.raft_port,
-            "role": role(node, *id), "nodeActive": *id == node.raft.id || connected.contains(&enode.id)})
+            "role": role(node, *id), "nodeActive": *id == node.raft.id || wire::is_listening(enode)})
     };
     members.iter().map(describe).collect()
 }

@@ -63,10 +63,20 @@ pub(crate) struct Response {
     pub(crate) has: usize,
 }
 
+fn connect(enode: &Enode) -> Option<TcpStream> {
+    let address = (enode.host.as_str(), enode.raft_port).to_socket_addrs().ok()?.next()?;
+    TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).ok()
+}
+
+/// Returns true if a member's Raft port is reachable. As in GoQuorum, that makes it active even if it
+/// is not a peer.
+pub(crate) fn is_listening(enode: &Enode) -> bool {
+    connect(enode).is_some()
+}
+
 /// Sends a message to a member. Returns `None` if it does not respond in time.
 pub(crate) fn send_request(enode: &Enode, message: &Message) -> Option<Response> {
-    let address = (enode.host.as_str(), enode.raft_port).to_socket_addrs().ok()?.next()?;
-    let mut stream = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).ok()?;
+    let mut stream = connect(enode)?;
     stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).ok()?;
     stream.write_all(format!("{}\n", serde_json::json!(message)).as_bytes()).ok()?;
     let mut line = String::new();
