@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use super::cluster::{expect_refused, unreachable_inventory};
+use super::cluster::{can_connect, expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -104,10 +104,11 @@ fn three_hosts_seal_one_chain() {
     expect_refused(
         &chain.system.plan(&["--limit", "ethereum-1"], 3),
         "ethereum-1",
-        "genesis of ethereum-0, ethereum-2",
+        "identity of ethereum-0, ethereum-2",
     );
     chain.system.converge(&[]);
     chain.expect_one_chain(3);
+    assert!(can_connect(hosts, 1, 0, 30303) && !can_connect(hosts, 3, 0, 30303));
     let genesis = hosts.sh(1, "cat /var/lib/ethereum/genesis.json");
     let first = chain.rpc(0, "eth_getBlockByNumber", &json!(["0x1", false]))["hash"].clone();
 
@@ -151,13 +152,22 @@ fn three_hosts_seal_one_chain() {
     expect_refused(
         &chain.system.engine(&["plan"], "site.yaml", &["-i", &unreachable]),
         "ethereum-1",
-        "genesis of ethereum-0",
+        "identity of ethereum-0",
     );
     chain
         .system
         .engine(&["apply", "--yes"], "site.yaml", &["--limit", "ethereum-1"])
         .expect_exit(0);
     assert_eq!(hosts.sh(1, "cat /var/lib/ethereum/genesis.json"), genesis);
+
+    // A client that does not start is installed on only one host.
+    hosts.sh(0, "cd /srv && mkdir node_modules && tar -czf empty.tar.gz node_modules");
+    let empty = format!("ethereum_client={}", hosts.root(0).join("srv/empty.tar.gz").display());
+    let unpacked = hosts.sh(1, "cat /opt/ethereum/unpacked");
+    let broken = ["-e", &empty, "-e", "ethereum_timeout=3"];
+    chain.system.engine(&["apply", "--yes"], "site.yaml", &broken).expect_exit(3);
+    assert_eq!(hosts.sh(1, "cat /opt/ethereum/unpacked"), unpacked);
+    chain.system.converge(&[]);
 
     // A killed service restarts automatically. A stopped one is reported and repaired.
     hosts.sh(1, "systemctl kill -s KILL ethereum");

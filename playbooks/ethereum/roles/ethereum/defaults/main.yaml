@@ -29,12 +29,18 @@ ethereum_account: ""
 ethereum_chain_id: 15470
 ethereum_period: 2
 ethereum_gas_limit: "0x1c9c380"
+# To correct them before any node has started, set this for one apply.
+ethereum_replace_genesis: false
 # The initial balance of each node's account in wei, and the balances of other accounts: {"0x…": {balance: "0x…"}}.
 ethereum_balance: "0x56bc75e2d63100000"
 ethereum_alloc: {}
 
-# Open the node's port in the host's firewall.
+# Open the node's ports in the host's firewall. Only these sources can reach the peer port.
 ethereum_firewall: true
+ethereum_peer_sources: "{{ ethereum_member_addresses }}"
 
 # Seconds to wait for the nodes to connect to each other.
 ethereum_timeout: 300
+
+# Leave the update of a node that is in service to restart.yaml. site.yaml sets this, and runs that file on one host at a time.
+ethereum_restart_later: false

@@ -3,9 +3,10 @@
     name: ethereum
     state: absent
 
-- name: Close the node's ports
+- name: Remove the firewall rules
   firewall:
-    ports: "{{ ethereum_ports }}"
+    ports: "{{ [ethereum_p2p_port] + ethereum_client_ports }}"
+    sources: "{{ [ethereum_peer_sources, 'any'] | flatten }}"
     state: absent
   when: ethereum_firewall | bool
 

@@ -1,4 +1,4 @@
-# Reads the identity and the genesis of each node that is excluded by --limit, unreachable or failed. Changes nothing.
+# Reads the identity of each node that is excluded by --limit, unreachable or failed. Changes nothing.
 - name: Inspect the other nodes, or stop all hosts
   any_errors_fatal: true
   block:
@@ -12,7 +12,7 @@
           set ethereum_home, ethereum_address and ethereum_p2p_port in the inventory without using facts, or run the playbook on all hosts
         quiet: true
 
-    - name: Read the identity and genesis of the other nodes
+    - name: Read the identity of the other nodes
       slurp:
         path: "{{ ethereum_inventory[item].home }}/node.json"
       loop: "{{ ethereum_missing }}"
@@ -26,28 +26,16 @@
       assert:
         that: ethereum_unread | length == 0
         fail_msg: >-
-          cannot read the identity and genesis of {{ ethereum_unread | join(', ') }} (unreachable, or not set up yet), which every other
+          cannot read the identity of {{ ethereum_unread | join(', ') }} (unreachable, or not set up yet), which every other
           node needs. Run the playbook on all hosts when they are reachable
         quiet: true
       vars:
         ethereum_unread: "{{ ethereum_missing_files.results | rejectattr('content', 'defined') | map(attribute='item') | list }}"
 
-    - name: Read the genesis of the other nodes
-      genesis:
-        path: "{{ ethereum_inventory[item].home }}/genesis.json"
-        data: "{{ ethereum_inventory[item].home }}/{{ ethereum_block_store }}"
-        state: own
-        part: {}
-      loop: "{{ ethereum_missing }}"
-      delegate_to: "{{ item }}"
-      run_once: true
-      register: ethereum_missing_genesis
-
-    - name: Record the identity and genesis of the other nodes
+    - name: Record the identity of the other nodes
       set_fact:
         ethereum_node: "{{ ethereum_identity }}"
         ethereum_enode: enode://{{ ethereum_identity.id }}@{{ ethereum_inventory[item].address }}:{{ ethereum_inventory[item].port }}
-        ethereum_genesis: "{{ ethereum_missing_genesis.results[ethereum_index] }}"
       vars:
         ethereum_identity: "{{ ethereum_missing_files.results[ethereum_index].content | b64decode | from_json }}"
       loop: "{{ ethereum_missing }}"

@@ -4,13 +4,16 @@
     fail_msg: set ethereum_client to an archive on the controller; README.md explains how to build it
     quiet: true
 
-- name: Read the existing genesis
-  genesis:
-    path: "{{ ethereum_home }}/genesis.json"
-    data: "{{ ethereum_home }}/{{ ethereum_block_store }}"
-    state: own
-    part: {}
-  register: ethereum_genesis
+- name: Check whether the node is running
+  systemd:
+    name: ethereum
+  register: ethereum_before
+  failed_when: false
+
+# The peer URLs are not known before the keys exist, and a plan should list the firewall's rules.
+- name: Record the node's address
+  set_fact:
+    ethereum_known_address: "{{ ethereum_address }}"
 
 - name: List the nodes that are not in this run
   set_fact:
@@ -50,6 +53,22 @@
   package:
     name: tar
 
+- name: Prepare the firewall
+  when: ethereum_firewall | bool
+  block:
+    - name: Look for nft
+      stat:
+        path: /usr/sbin/nft
+        get_checksum: false
+      register: ethereum_nft
+
+    # Without a running firewall, only nft can restrict a port. Debian's cloud images have neither it nor package lists.
+    - name: Install nftables
+      package:
+        name: nftables
+        update_cache: true
+      when: not ethereum_nft.stat.exists
+
 - name: Create the node's user
   user:
     name: "{{ ethereum_user }}"
@@ -66,42 +85,9 @@
     group: "{{ ethereum_user }}"
     mode: "0750"
 
-- name: Create the client's directory
-  file:
-    path: "{{ ethereum_path }}"
-    state: directory
-    mode: "0755"
-
-- name: Copy the client
-  copy:
-    src: "{{ ethereum_client }}"
-    dest: "{{ ethereum_path }}/client.tar.gz"
-    mode: "0644"
-  register: ethereum_copied
-
-- name: Read the checksum of the unpacked client
-  slurp:
-    path: "{{ ethereum_path }}/unpacked"
-  register: ethereum_unpacked
-  failed_when: false
-
-# `unarchive` would list each of the client's thousands of files.
-- name: Unpack the client # noqa: command-instead-of-module
-  command: tar --extract --gzip --no-same-owner --recursive-unlink --file {{ ethereum_path }}/client.tar.gz --directory {{ ethereum_path }}
-  when: ethereum_unpacked.content | default('') | b64decode != ethereum_copied.checksum
-
-- name: Record the checksum of the unpacked client
-  copy:
-    content: "{{ ethereum_copied.checksum }}"
-    dest: "{{ ethereum_path }}/unpacked"
-    mode: "0644"
-
-- name: Install the key generator and the client patches
-  copy:
-    src: "{{ item }}"
-    dest: "{{ ethereum_path }}/{{ item }}"
-    mode: "0644"
-  loop: [package.json, keys.js, private-chain.js]
+- name: Install the client
+  import_tasks: client.yaml
+  when: not ethereum_waits_for_wave
 
 - name: Keep the key of the node's account
   copy:
@@ -143,13 +129,12 @@
     fail_msg: "{{ ethereum_failed | join(', ') }} failed, and the genesis and the peer list need every node. Fix the failure and apply again"
     quiet: true
 
-- name: Describe the node's part of a new genesis
+- name: Agree on the genesis
   genesis:
     path: "{{ ethereum_home }}/genesis.json"
-    data: "{{ ethereum_home }}/{{ ethereum_block_store }}"
-    state: own
+    founders: ethereum
     part:
-      alloc: "{{ ethereum_alloc | combine({ethereum_node.address: {'balance': ethereum_balance}}) }}"
+      alloc: "{{ ethereum_alloc | combine(ethereum_balances) }}"
       config: "{{ ethereum_config }}"
       extraData: "0x{{ '00' * 32 }}{{ ethereum_signers | join }}{{ '00' * 65 }}"
       gasLimit: "{{ ethereum_gas_limit }}"
@@ -162,17 +147,9 @@
       number: "0x0"
       gasUsed: "0x0"
       timestamp: "0x5f5e1000"
-  register: ethereum_part
-  when: not ethereum_has_started
-
-- name: Merge the genesis out of what all nodes put in
-  genesis:
-    path: "{{ ethereum_home }}/genesis.json"
+    merge: []
     data: "{{ ethereum_home }}/{{ ethereum_block_store }}"
-    replace: "{{ not ethereum_has_started }}"
-    parts: >-
-      {{ ethereum_nodes | map(attribute='ethereum_genesis' if ethereum_has_started else 'ethereum_part', default=none) | list }}
-    merge: [alloc]
+    replace: "{{ ethereum_replace_genesis }}"
     mode: "0644"
 
 - name: Read the signers from the genesis
@@ -196,35 +173,24 @@
     dest: "{{ ethereum_home }}/peers"
     mode: "0644"
 
-- name: Open the node's ports
-  firewall:
-    ports: "{{ ethereum_ports }}"
+- name: Configure the firewall
   when: ethereum_firewall | bool
+  block:
+    # `firewall` finds the rules of former sources by the task's name and file, so keep both.
+    - name: Open the node's ports
+      firewall:
+        ports: "{{ ethereum_p2p_port }}"
+        sources: "{{ ethereum_peer_sources }}"
 
-- name: Run the node under systemd
-  systemd_unit:
-    name: ethereum
-    unit:
-      Description: Ethereum node
-      Wants: network-online.target
-      After: network-online.target
-    service:
-      User: "{{ ethereum_user }}"
-      WorkingDirectory: "{{ ethereum_home }}"
-      Environment: PEERS={{ ethereum_home }}/peers
-      ExecStart: >-
-        /usr/bin/env node --import {{ ethereum_path }}/private-chain.js {{ ethereum_path }}/node_modules/@ethereumjs/client/dist/esm/bin/cli.js
-        --gethGenesis {{ ethereum_home }}/genesis.json --dataDir {{ ethereum_home }}/data --sync full --discDns=false --discV4=false --logFile=false
-        --port {{ ethereum_p2p_port }} --extIP {{ ethereum_address }} --rpc --rpcAddr {{ ethereum_rpc_address }} --rpcPort {{ ethereum_rpc_port }}
-        {{- ' --mine --unlock ' ~ ethereum_home ~ '/account' if ethereum_seals else '' }}
-      Restart: always
-      RestartSec: 2
-    install:
-      WantedBy: multi-user.target
-    watch:
-      - "{{ ethereum_home }}/genesis.json"
-      - "{{ ethereum_path }}/private-chain.js"
-      - "{{ ethereum_path }}/unpacked"
+    - name: Open the JSON-RPC port
+      firewall:
+        ports: "{{ ethereum_client_ports }}"
+      when: ethereum_client_ports | length > 0
+
+- name: Start the node
+  import_tasks: unit.yaml
+  when: not ethereum_waits_for_wave
 
 - name: Check the nodes
   include_tasks: check.yaml
+  when: not ethereum_restart_later | bool

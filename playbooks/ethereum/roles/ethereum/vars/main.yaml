@@ -1,7 +1,14 @@
 # The client names a chain after its genesis file.
 ethereum_chain: genesis
 ethereum_rpc: http://{{ '127.0.0.1' if ethereum_rpc_address in ['0.0.0.0', '::'] else ethereum_rpc_address }}:{{ ethereum_rpc_port }}
-ethereum_ports: "{{ [ethereum_p2p_port] + ([] if ethereum_rpc_address == '127.0.0.1' else [ethereum_rpc_port]) }}"
+ethereum_client_ports: "{{ [] if ethereum_rpc_address == '127.0.0.1' else [ethereum_rpc_port] }}"
+ethereum_waits_for_wave: "{{ ethereum_restart_later | bool and ethereum_before.status.SubState | default('') == 'running' }}"
+ethereum_member_addresses: >-
+  {%- set addresses = [] -%}
+  {%- for host in groups['ethereum'] -%}
+  {%- set _ = addresses.append(hostvars[host].ethereum_known_address | default(ethereum_inventory[host].address)) -%}
+  {%- endfor -%}
+  {{ addresses }}
 # The current and future nodes, and the details that each reported.
 ethereum_members: >-
   {%- set members = [] -%}
@@ -16,7 +23,7 @@ ethereum_failed: "{{ ethereum_members | reject('in', ansible_play_hosts + ethere
 # be evaluated without the host's facts is empty.
 ethereum_inventory: >-
   {%- set nodes = {} -%}
-  {%- for host in ethereum_members -%}
+  {%- for host in groups['ethereum'] -%}
   {%- set node = hostvars[host] -%}
   {%- set address = ['ethereum_address', 'private_ip', 'ansible_host', 'inventory_hostname'] | select('in', node.keys() | list) | first -%}
   {%- set _ = nodes.update({host: {'home': node.ethereum_home | default('/var/lib/ethereum'), 'address': node[address] | default(''),
@@ -26,7 +33,6 @@ ethereum_inventory: >-
 ethereum_nodes: "{{ groups['ethereum'] | map('extract', hostvars) | selectattr('ethereum_node', 'defined') | list }}"
 ethereum_peers: "{{ ethereum_nodes | map(attribute='ethereum_enode') | reject('equalto', ethereum_enode) | list }}"
 ethereum_block_store: data/{{ ethereum_chain }}/chain
-ethereum_has_started: "{{ ethereum_members | map('extract', hostvars) | map(attribute='ethereum_genesis.has_data', default=false) | list is any }}"
 # The accounts listed in `extraData` are the signers.
 ethereum_sealers: "{{ (ethereum_began.content | b64decode | from_json).extraData }}"
 ethereum_seals: "{{ ethereum_node.address[2:] in ethereum_sealers }}"
@@ -34,6 +40,7 @@ ethereum_seals: "{{ ethereum_node.address[2:] in ethereum_sealers }}"
 ethereum_sealers_count: "{{ (ethereum_sealers[2:] | length / 2 - 97) / 20 }}"
 # Clique's signers, in the order of their addresses.
 ethereum_signers: "{{ ethereum_nodes | map(attribute='ethereum_sealer', default='') | select | sort }}"
+ethereum_balances: "{{ dict(ethereum_nodes | map(attribute='ethereum_node.address') | sort | product([{'balance': ethereum_balance}])) }}"
 ethereum_config:
   chainId: "{{ ethereum_chain_id | int }}"
   homesteadBlock: 0
