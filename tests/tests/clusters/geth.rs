@@ -3,6 +3,7 @@
 //!
 //! Each test runs against a mock and against a real API server. To use an existing server, set
 //! `ENGINE_KUBERNETES` to `URL TOKEN`. No pods run, so the test itself marks the nodes as ready.
+//! One test runs the pods' arguments on real geth, in a test host.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -14,9 +15,12 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use tests::checkout::Checkout;
 use tests::kubernetes::ControlPlane;
-use tests::{Program, Run, kubernetes};
+use tests::{Hosts, Program, Run, kubernetes, poll_until};
 
 const JWT: &str = "5f0c1a2b3c4d5e6f708192a3b4c5d6e7f8091a2b3c4d5e6f708192a3b4c5d6e7";
+
+/// Where `.ci/install` puts the geth release of the sample inventories.
+const GETH: &str = "/usr/local/lib/engine-tests/geth";
 
 /// Each environment's name, node count, disk size, JSON-RPC service type and object count.
 const ENVIRONMENTS: [(&str, u64, &str, &str, usize); 5] = [
@@ -476,6 +480,64 @@ fn replicas_are_added_from_a_snapshot(environments: Environments) {
     environments.converge("staging", &["-e", "geth_state=absent"]);
 }
 
+fn settings_that_geth_would_misread_fail_the_plan(environments: Environments) {
+    environments.converge("develop", &["-e", "geth_rpc_api=eth,net"]);
+    let nodes = environments.api.stateful_set("develop");
+    let arguments = nodes["spec"]["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
+    assert!(arguments.contains(&json!("--http.api=eth,net")), "{nodes}");
+    let expect_refused = |variables: &str, message: &str| {
+        let plan = environments.plan("develop", &["-e", variables], 3);
+        assert!(plan.out.contains(message), "{}", plan.out);
+    };
+    expect_refused(r#"{"geth_rpc_api": []}"#, "set geth_rpc_api");
+    expect_refused("geth_rpc_api=eht", "set geth_rpc_api");
+    expect_refused("geth_network=goerli", "must be one of");
+    expect_refused("geth_network=sepolia", "belong to the network hoodi");
+    // Earlier releases did not annotate the namespace.
+    let unannotated = json!({"metadata": {"annotations": {"geth-playbook/network": null}}});
+    environments.api.request("PATCH", "/api/v1/namespaces/geth-develop", &unannotated);
+    expect_refused("geth_network=sepolia", "belong to the network hoodi");
+    environments.converge("develop", &["-e", "geth_state=absent"]);
+}
+
+#[test]
+#[ignore = "needs test hosts and geth"]
+fn real_geth_runs_with_the_arguments_of_the_pods() {
+    let (environments, hosts) = (Environments::on_mock(), Hosts::for_test(1, &[]));
+    std::fs::copy(GETH, hosts.root(0).join("usr/local/bin/geth"))
+        .unwrap_or_else(|error| panic!("{GETH}: {error}; run .ci/install"));
+    hosts.sh(0, &format!("mkdir /data /jwt && echo {JWT} >/jwt/jwt.hex"));
+    // The node must contact nothing outside its host.
+    let isolated = json!({"geth_options":
+        ["--nat=none", "--nodiscover", "--maxpeers=0", "--bootnodes=", "--discovery.dns="]});
+    for (environment, chain_id) in [("nodetest", "0x539"), ("develop", "0x88bb0")] {
+        environments.converge(environment, &["-e", &isolated.to_string()]);
+        let spec = environments.api.stateful_set(environment)["spec"].take();
+        let arguments = spec["template"]["spec"]["containers"][0]["args"].as_array().unwrap();
+        assert!(arguments.contains(&json!("--nodiscover")), "{spec}");
+        let arguments: Vec<String> = arguments.iter().map(Value::to_string).collect();
+        let size = &spec["volumeClaimTemplates"][0]["spec"]["resources"]["requests"]["storage"];
+        let size = size.as_str().unwrap().trim_end_matches('i');
+        hosts.sh(0, &format!("mount -t tmpfs -o size={size},uid=1000 volume /data"));
+        let sandbox =
+            "--uid=1000 -p ProtectSystem=strict -p ReadWritePaths=/data -p PrivateTmp=yes";
+        hosts.sh(0, &format!("systemd-run --unit=geth {sandbox} geth {}", arguments.join(" ")));
+        let log = || hosts.sh(0, "journalctl -u geth -n 30 -o cat");
+        let call = |method: &str| {
+            let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": []});
+            let line = format!("curl -sS -m 5 --json '{body}' http://{}:8545", hosts.address(0));
+            serde_json::from_slice::<Value>(&hosts.run(0, &line).unwrap().stdout).ok()
+        };
+        let answer = poll_until(|| call("eth_chainId")).unwrap_or_else(|| panic!("{}", log()));
+        assert_eq!(answer["result"], chain_id);
+        assert_eq!(call("admin_datadir").unwrap()["error"]["code"], -32601);
+        // The readiness probe.
+        hosts.sh(0, "curl -fsS http://127.0.0.1:8545/");
+        assert!(!log().contains("Low disk space"), "{}", log());
+        hosts.sh(0, "systemctl is-active geth && systemctl stop geth && umount /data");
+    }
+}
+
 const PLAYBOOK_WITH_SECRET: &str = "- hosts: here
   gather_facts: false
   tasks:
@@ -594,6 +656,7 @@ test_on_both_servers! {
     a_new_secret_replaces_the_pods,
     nodes_listen_on_the_port_that_peers_reach,
     replicas_are_added_from_a_snapshot,
+    settings_that_geth_would_misread_fail_the_plan,
     secrets_are_not_stored_and_drift_queries_the_server,
     templates_of_the_controller_become_objects,
 }

@@ -1,3 +1,11 @@
+- name: Read the existing namespace
+  k8s_info:
+    kubeconfig: "{{ geth_kubeconfig or omit }}"
+    context: "{{ geth_context or omit }}"
+    kind: Namespace
+    name: "{{ geth_namespace }}"
+  register: geth_live_namespace
+
 - name: Read the existing StatefulSet
   k8s_info:
     kubeconfig: "{{ geth_kubeconfig or omit }}"
@@ -24,6 +32,16 @@
     namespace: "{{ geth_namespace }}"
     kind: PersistentVolumeClaim
   register: geth_live_claims
+
+# geth exits if its volume has another network's chain.
+- name: Check that the network stays the same
+  assert:
+    that: geth_live_network == geth_network
+    fail_msg: >-
+      the volumes in {{ geth_namespace }} belong to the network {{ geth_live_network }}. For {{ geth_network }}, use another geth_namespace,
+      or first delete them with `-e geth_state=absent`
+    quiet: true
+  when: geth_live_namespace.resources[0].metadata.deletionTimestamp is undefined
 
 # A pod that waits for its volume would block every later rollout of the running nodes.
 - name: Check the snapshot for new nodes

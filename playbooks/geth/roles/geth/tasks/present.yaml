@@ -3,6 +3,13 @@
     msg: "warning: {{ geth_image }} is only the default, and may not know the next hard fork. Set geth_image in the inventory"
   when: "'geth_image' not in hostvars[inventory_hostname]"
 
+# geth serves every API, including `admin`, if the list is empty, and ignores a name that it does not have.
+- name: Check the JSON-RPC APIs
+  assert:
+    that: geth_apis | length > 0 and geth_apis is subset(geth_known_apis)
+    fail_msg: set geth_rpc_api to one or more of {{ geth_known_apis | join(', ') }}. To publish none, leave geth_rpc_service empty
+    quiet: true
+
 - name: Check that there is a secret for the consensus client
   assert:
     that: geth_network == 'dev' or geth_jwt is match('(0x)?[0-9a-fA-F]{64}$')
@@ -32,6 +39,7 @@
       metadata:
         name: "{{ geth_namespace }}"
         labels: "{{ geth_labels }}"
+        annotations: {geth-playbook/network: "{{ geth_network }}"}
 
 - name: Keep the secret that the consensus client has too
   k8s:

@@ -2,6 +2,16 @@ geth_labels:
   app.kubernetes.io/name: geth
   app.kubernetes.io/instance: "{{ geth_namespace }}"
 geth_selector: app.kubernetes.io/instance={{ geth_namespace }}
+# `-e` passes a list as a string.
+geth_apis: "{{ [geth_rpc_api or []] | flatten | join(',') | split(',') | map('trim') | select | list }}"
+geth_source_ranges: "{{ [geth_rpc_sources or []] | flatten | join(',') | split(',') | map('trim') | select | list }}"
+geth_arguments: "{{ geth_options.split() if geth_options is string else geth_options }}"
+geth_consensus_arguments: "{{ geth_consensus_options.split() if geth_consensus_options is string else geth_consensus_options }}"
+geth_known_apis: [admin, debug, dev, eth, miner, net, rpc, txpool, web3]
+# The network of the data on the volumes. An environment without the annotation has it as geth's first argument.
+geth_live_network: >-
+  {{ geth_live_namespace.resources[0].metadata.annotations['geth-playbook/network']
+     | default(geth_live_set.resources[0].spec.template.spec.containers[0].args[0] | default('--' ~ geth_network) | replace('--', '')) }}
 geth_runs_consensus: "{{ geth_consensus_image | length > 0 and geth_network != 'dev' }}"
 geth_pods: "{{ range(geth_replicas | int) | map('string') | map('regex_replace', '^', 'geth-') | list }}"
 # geth advertises the port that it listens on, so that must be the node port. Environments in one cluster need different node ports.
