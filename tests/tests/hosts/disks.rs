@@ -156,3 +156,18 @@ fn trees_are_removed_without_their_nested_mounts() {
     fixture.converge("- user: {name: dora, state: absent, remove: true}\n");
     assert_eq!(fixture.sh("ls -d /home/dora 2>/dev/null; cat /srv/share/photo"), "precious");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn a_mistyped_option_leaves_an_image_mounted() {
+    let fixture = HostFixture::new(&["e2fsprogs"]);
+    fixture.sh("truncate -s 16M /var/a.img; mkfs.ext4 -q /var/a.img");
+    let task = |options: &str| {
+        format!(
+            "- mount: {{path: /mnt/a, src: /var/a.img, fstype: ext4, opts: '{options}', state: mounted}}\n"
+        )
+    };
+    fixture.converge(&task("loop"));
+    fixture.engine(&["apply", "--yes"], &task("loop,noatiem")).expect_exit(3);
+    fixture.sh("umount /mnt/a");
+}

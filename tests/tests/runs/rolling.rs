@@ -370,9 +370,12 @@ fn no_path_changes_the_last_healthy_member() {
     cluster.hosts.sh(2, "rm /run/sick");
     cluster.run(0, "apply");
     let before = state();
-    cluster.hosts.sh(2, "systemctl stop app");
+    cluster.hosts.unplug(2).unwrap();
     cluster
         .write("site.yaml", &playbook.replace("    - copy: {dest: /srv/extra, content: x}\n", ""));
-    assert!(cluster.run(3, "apply --prune --limit node-0").contains("while node-2 is unavailable"));
+    let (args, path) =
+        ("apply --yes --prune -T 3 -i hosts.yaml -i etcd.ini", cluster.directory.path());
+    let output = Program::engine(args.split(' '), path, path).run().printed();
+    assert!(output.contains("while node-2 is unavailable"), "{output}");
     assert_eq!(state(), before);
 }
