@@ -22,6 +22,9 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 /// A service that was ready counts as hung if it keeps failing its check for this long.
 const HANG_CONFIRMATION: Duration = Duration::from_secs(5);
 
+/// How long a plan reuses the result of a check.
+const MAX_RESULT_AGE: Duration = Duration::from_secs(30);
+
 /// The state of a unit in a drift report.
 const NOT_READY: &str = "not ready";
 
@@ -70,6 +73,17 @@ type Note = Vec<(String, Option<Readiness>)>;
 /// The checks of this run that have a secret, and are therefore not noted, by their subject.
 #[derive(Default)]
 struct SecretChecks(HashMap<String, Readiness>);
+
+/// The last result of each unit's check, by its subject.
+#[derive(Default)]
+struct RecentResults(HashMap<String, RecentResult>);
+
+struct RecentResult {
+    probe: Probe,
+    invocation: String,
+    time: Instant,
+    result: Result<(), String>,
+}
 
 impl Probe {
     /// Creates a request for a URL.
@@ -151,10 +165,24 @@ impl Readiness {
         if matches!(self.probe, Probe::Command(..)) && !host.is_live() && !is_recorded(host) {
             return Ok(Health::Unchecked);
         }
-        self.examine(host, scope, name, unit)
+        // A check may take seconds, and a plan asks several times. An apply always checks, because an earlier
+        // task may have broken the service, and so does the drift check at its end.
+        let max_age =
+            if host.is_live() || host.is_drift_check() { Duration::ZERO } else { MAX_RESULT_AGE };
+        let recent =
+            host.memory.agent.get::<RecentResults>().and_then(|it| it.0.get(&subject(scope, name)));
+        let recent = recent.filter(|it| {
+            it.probe == self.probe
+                && it.invocation == unit.invocation()
+                && it.time.elapsed() < max_age
+        });
+        match recent.map(|recent| recent.result.clone()) {
+            Some(result) => Ok(self.judge(host, scope, name, unit, result)),
+            None => self.examine(host, scope, name, unit),
+        }
     }
 
-    /// Like `health`, for a check that may run.
+    /// Like `health`, but always runs the check.
     pub(super) fn examine(
         &self,
         host: &mut Host,
@@ -163,17 +191,37 @@ impl Readiness {
         unit: &Unit,
     ) -> Result<Health, ModuleError> {
         let began = Instant::now();
-        while let Err(reason) = self.check(host, unit) {
-            if !self.has_passed(host, scope, name, unit) {
-                return Ok(Health::NotReady(reason));
-            }
-            if began.elapsed() >= HANG_CONFIRMATION {
-                return Ok(Health::Hung(reason));
-            }
+        let mut result = self.check(host, unit);
+        while result.is_err()
+            && began.elapsed() < HANG_CONFIRMATION
+            && self.has_passed(host, scope, name, unit)
+        {
             host.sleep(POLL_INTERVAL)?;
+            result = self.check(host, unit);
         }
-        self.note_pass(host, scope, name, unit);
-        Ok(Health::Ready)
+        let (probe, invocation) = (self.probe.clone(), unit.invocation());
+        let recent =
+            RecentResult { probe, invocation, time: Instant::now(), result: result.clone() };
+        host.memory.agent.get_or_default::<RecentResults>().0.insert(subject(scope, name), recent);
+        Ok(self.judge(host, scope, name, unit, result))
+    }
+
+    fn judge(
+        &self,
+        host: &mut Host,
+        scope: Scope,
+        name: &str,
+        unit: &Unit,
+        result: Result<(), String>,
+    ) -> Health {
+        match result {
+            Ok(()) => {
+                self.note_pass(host, scope, name, unit);
+                Health::Ready
+            }
+            Err(reason) if self.has_passed(host, scope, name, unit) => Health::Hung(reason),
+            Err(reason) => Health::NotReady(reason),
+        }
     }
 
     /// In an apply, waits until the unit is ready, unless its wave is awaited later.
