@@ -73,6 +73,7 @@
 "binary as another user": there is no Ansible module to compare it with
 "firewall as another user": there is no Ansible module to compare it with
 "foreign as another user": there is no Ansible module to compare it with
+"config_keys as another user": there is no Ansible module to compare it with
 "genesis as another user": there is no Ansible module to compare it with
 "systemd_unit as another user": there is no Ansible module to compare it with
 

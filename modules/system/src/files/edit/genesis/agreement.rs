@@ -237,6 +237,10 @@ pub(super) fn require_consent(
     if !args.replace {
         return Err(objection.into());
     }
+    // Only other nodes still have the former genesis.
+    if held.as_deref().is_some_and(|held| !differs(held)) {
+        return Ok(());
+    }
     let change = Change::new(Action::Update, "genesis", path);
     host.record_change(change.field(RECREATED_FIELD, false, true));
     Ok(())
