@@ -216,6 +216,9 @@ fn has_file_from_before(point: &Path, time: SystemTime) -> bool {
 }
 
 fn moving_steps(line: &FstabEntry) -> String {
+    if MEMORY_FS_TYPES.contains(&line.fstype.as_str()) && !line.is_bind() {
+        return "a file system in memory cannot keep the data, so mount a disk".to_owned();
+    }
     let (source, path) = (quoted(&line.source), quoted(&line.path));
     let commands = if line.is_bind() {
         format!("cp -a {path}/. {source}")

@@ -106,7 +106,7 @@ impl Batches {
                     Next::Wave(mut wave) => {
                         add_undo_groups(&mut wave, group, record);
                         let (hosts, number, count) = (wave.hosts.clone(), wave.number, wave.count);
-                        return Some(NextBatch { hosts, number, count, group_wave: Some(wave) });
+                        return Some(NextBatch { hosts, number, count, group_wave: Some(*wave) });
                     }
                 }
             },

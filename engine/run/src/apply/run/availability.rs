@@ -62,7 +62,7 @@ pub(crate) struct GroupWave {
 
 /// What [`Group::advance`] has found.
 pub(crate) enum Next {
-    Wave(GroupWave),
+    Wave(Box<GroupWave>),
     /// These members did not become ready, each for this reason.
     Unready(Vec<(String, String)>),
     End,
@@ -126,7 +126,7 @@ impl Group {
                 choice = self.choose(run);
             }
         }
-        choice.map_or(Next::End, |choice| Next::Wave(self.begin(run, choice)))
+        choice.map_or(Next::End, |choice| Next::Wave(Box::new(self.begin(run, choice))))
     }
 
     /// Brings the states up to date. A plan surveys once, and then assumes that each wave succeeds.
