@@ -75,6 +75,9 @@ pub(crate) fn check(
     if let Some(inventory) = inventory {
         walker.variable_usage.define_inventory_variables(inventory);
         walker.conditions.record_inventory_types(inventory);
+        run::rules::ineffective::first_mistake(inventory, None)
+            .into_iter()
+            .for_each(|it| walker.error(it));
         walker.warn_once(run::rules::ineffective::unknown_kind_warnings(inventory, None));
     }
     for name in extra_var_names {

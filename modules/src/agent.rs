@@ -288,6 +288,7 @@ fn try_lock_host(claim: &RunIdentity) -> LockResponse {
     leftovers::remove_stale();
     LockResponse {
         pending_handlers: pending_handlers::load(true),
+        has_lost_handlers: pending_handlers::were_lost(),
         notices: store::take_notices(),
         ..lock_answer
     }

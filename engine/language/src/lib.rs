@@ -19,7 +19,6 @@ pub mod plugins;
 pub mod printable;
 pub mod python;
 pub mod python_literal;
-mod salted_hashes;
 pub mod source;
 pub mod template;
 mod vars_plugin_search;
@@ -30,4 +29,3 @@ pub mod yaml;
 /// The ansible-core version whose language this crate implements, unless a project selects another
 /// with the setting `ansible_core_version`.
 pub const ANSIBLE_CORE_VERSION: &str = "2.21.5";
-pub use salted_hashes::without_random_salts;

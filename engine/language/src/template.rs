@@ -40,6 +40,7 @@ use scope::cache::{FileKey, NodeKey, RenderCache};
 pub use scope::omit::OMIT;
 pub use scope::settings::{TemplateSettings, ansible_managed, configure, user_name};
 pub use scope::speculation::speculatively;
+pub use scope::volatile::{are_volatile_values_constant, with_constant_volatile_values};
 pub use scope::{Binding, Scope, Scopes};
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -28,6 +28,7 @@ use later_packages::LaterPackages;
 use protocol::change::Change;
 use protocol::hash_map::HashMap;
 use protocol::ledger::Run;
+use protocol::wire::BootGuardStep;
 use protocol::wire::{
     self, AppliedPlanRecord, FromAgent, HandlerQuery, Hello, JournalStep, LockResponse,
     Notification, OrphanedAgent, PendingHandler, Request, Response, RunIdentity, ToAgent,
@@ -414,6 +415,16 @@ impl Agent {
     pub(crate) async fn firewall_lockout_reason(&self) -> Result<Option<String>> {
         match self.query_agent(&ToAgent::PredictLockout).await? {
             FromAgent::PredictedLockout(reason) => Ok(reason),
+            _ => Err(agent_exited_error()),
+        }
+    }
+
+    /// Manages the rollback that follows a reboot.
+    pub(crate) async fn guard_boot(&self, run: &str, step: BootGuardStep) -> Result<RollbackState> {
+        match self.query_agent(&ToAgent::GuardBoot(run.to_owned(), step)).await? {
+            FromAgent::BootGuarded(result) => {
+                result.map_err(|why| Box::new(Diagnostic::new(Kind::Failed, why)))
+            }
             _ => Err(agent_exited_error()),
         }
     }

@@ -26,7 +26,17 @@ impl Remotes {
     /// Returns the handlers that earlier runs left for a play on a host, as far as this run has
     /// found them and not taken them over.
     pub fn leftover_handlers(&self, host: &str, play: &str) -> Vec<Notification> {
-        self.shared.pending_handlers.leftovers(host, play)
+        self.shared.pending_handlers.leftovers(host, Some(play))
+    }
+
+    /// Like `leftover_handlers`, for all plays.
+    pub fn all_leftover_handlers(&self, host: &str) -> Vec<Notification> {
+        self.shared.pending_handlers.leftovers(host, None)
+    }
+
+    /// Returns true if the record of pending handlers was damaged on any host.
+    pub fn has_lost_handlers(&self) -> bool {
+        self.shared.pending_handlers.has_loss()
     }
 
     /// Makes this run responsible for clearing a leftover handler.

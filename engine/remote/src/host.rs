@@ -576,9 +576,15 @@ impl Host {
         let join = || async {
             let pending_handlers = match shared.locking_run() {
                 Some(locking_run) => {
-                    let pending_handlers = locking_run.acquire_lock(host, agent).await?;
+                    let lock = locking_run.acquire_lock(host, agent).await?;
                     agent.request_task_owners().await;
-                    pending_handlers
+                    if lock.has_lost_handlers {
+                        shared.pending_handlers.record_loss();
+                        shared.emit_warning(format!(
+                            "{host}: pending handlers may have been lost; `engine drift` shows how to settle that"
+                        ));
+                    }
+                    lock.pending_handlers
                 }
                 None => agent.pending_handlers.clone(),
             };

@@ -412,6 +412,21 @@ impl Remotes {
     ) -> Result<RollbackState> {
         self.host(connection).roll_back_access(&self.shared, user, run).await
     }
+
+    /// Manages the rollback that follows a reboot of a host.
+    ///
+    /// # Errors
+    /// As for [`Remotes::run_request`], and kind `Failed` if the boot cannot be guarded.
+    pub async fn guard_boot(
+        &self,
+        connection: &Connection,
+        user: Option<&Become>,
+        run: &str,
+        step: wire::BootGuardStep,
+    ) -> Result<RollbackState> {
+        let host = self.host(connection);
+        host.agent(&self.shared, host.become_user(user)).await?.guard_boot(run, step).await
+    }
     /// Records on a host that the result of a failed step is final, so that a resumed run does not
     /// repeat it.
     pub async fn mark_failure_final(

@@ -20,6 +20,9 @@ struct State {
     /// Everything that this run has asked an agent to record. Inventory hosts on one machine share
     /// a file, so an agent that starts late may report these as if an earlier run had left them.
     notified_in_this_run: HashSet<PendingHandler>,
+    hosts_with_leftovers: HashSet<String>,
+    /// True if a host has lost its record.
+    has_loss: bool,
     /// The removals that no agent has confirmed. The value is true if the handler has run.
     removals: HashMap<Account, HashMap<PendingHandler, bool>>,
 }
@@ -27,6 +30,7 @@ struct State {
 impl State {
     fn add(&mut self, new: Entry) {
         let PendingHandler { host, play, handler: name, .. } = new.handler.clone();
+        self.hosts_with_leftovers.extend(new.is_leftover.then(|| host.clone()));
         let entries = self.plays.entry((host, play)).or_default().entry(name).or_default();
         // A leftover remains a leftover, even if this run also notifies it.
         if !entries.iter().any(|entry| entry.handler == new.handler && entry.account == new.account)
@@ -118,11 +122,15 @@ impl PendingHandlers {
         Ok(true)
     }
 
-    /// Returns the handlers that earlier runs left for a play on a host.
-    pub(crate) fn leftovers(&self, host: &str, play: &str) -> Vec<Notification> {
+    /// Returns the handlers that earlier runs left on a host, for one play or for all.
+    pub(crate) fn leftovers(&self, host: &str, play: Option<&str>) -> Vec<Notification> {
         let state = self.lock();
-        let by_name = state.plays.get(&(host.to_owned(), play.to_owned()));
-        let entries = by_name.into_iter().flat_map(IndexMap::values).flatten();
+        let plays: Vec<_> = match play {
+            Some(play) => Vec::from_iter(state.plays.get(&(host.to_owned(), play.to_owned()))),
+            None if !state.hosts_with_leftovers.contains(host) => Vec::new(),
+            None => state.plays.iter().filter(|(key, _)| key.0 == host).map(|(_, it)| it).collect(),
+        };
+        let entries = plays.into_iter().flat_map(IndexMap::values).flatten();
         entries
             .filter(|entry| entry.is_leftover)
             .map(|entry| Notification {
@@ -131,6 +139,14 @@ impl PendingHandlers {
                 owner: entry.owner.clone(),
             })
             .collect()
+    }
+
+    pub(crate) fn record_loss(&self) {
+        self.lock().has_loss = true;
+    }
+
+    pub(crate) fn has_loss(&self) -> bool {
+        self.lock().has_loss
     }
 
     /// Treats a leftover as if this run had notified it, or with `is_leftover` as a leftover again.

@@ -2,7 +2,7 @@
 
 use super::agent::Agent;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use protocol::wire::{LockResponse, OrphanedAgent, PendingHandler, RunIdentity};
+use protocol::wire::{LockResponse, OrphanedAgent, RunIdentity};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -79,12 +79,8 @@ fn find_user_at_machine() -> String {
 impl LockingRun {
     /// Acquires the lock on a host through an agent, and starts the heartbeat. Waits for another
     /// run for up to the lock timeout (`lock_timeout`), and reports that through the warning callback
-    /// (`tell`). Returns the handlers that earlier runs left pending.
-    pub(super) async fn acquire_lock(
-        &self,
-        host: &str,
-        agent: &Agent,
-    ) -> Result<Vec<PendingHandler>> {
+    /// (`tell`). The response has the handlers that earlier runs left pending.
+    pub(super) async fn acquire_lock(&self, host: &str, agent: &Agent) -> Result<LockResponse> {
         let started_at = Instant::now();
         let (mut last_reported, mut initial_answer) = (None, agent.lock_result.clone());
         loop {
@@ -97,9 +93,9 @@ impl LockingRun {
                 holder,
                 write_error: lock_error,
                 running_program: doing,
-                pending_handlers,
                 notices,
-            } = response;
+                ..
+            } = response.clone();
             let running_program = orphan.as_ref().map(|orphan| orphan.program.clone()).or(doing);
             let with_kill_hint = |message: Diagnostic| match &orphan {
                 Some(OrphanedAgent { pid, .. }) => message.hint(format!(
@@ -118,7 +114,7 @@ impl LockingRun {
                 .for_each(|notice| (self.tell)(Diagnostic::input(format!("{host}: {notice}"))));
             let Some(holder) = holder else {
                 agent.start_heartbeats();
-                return Ok(pending_handlers);
+                return Ok(response);
             };
             let RunIdentity { project, by, since, .. } = &holder;
             // A timeout of zero never waits, even for leftover processes.

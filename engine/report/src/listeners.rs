@@ -16,7 +16,7 @@ pub use json::JsonOutput;
 pub use junit::{Junit, JunitOptions};
 pub use log_plays::LogPlays;
 pub use mail::{Mail, MailDelivery, MailEnvelope};
-pub use notifications::{Notifier, NotifyWhen};
+pub use notifications::{DriftAlert, DriftStatus, Notifier, NotifyWhen};
 pub use profile_tasks::ProfileTasks;
 pub use python::{Callback, PythonCallbacks, StopRun};
 pub use slack::Slack;

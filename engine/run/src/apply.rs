@@ -84,7 +84,7 @@ impl Run {
         self.enable_pruning_in_plays();
         // Under an Ansible command name, the output must match Ansible's.
         if !self.options.uses_ansible_behaviour {
-            self.compiler.unknown_tag_warnings().into_iter().for_each(|warning| self.warn(warning));
+            self.compiler.check_tags()?.into_iter().for_each(|warning| self.warn(warning));
         }
         if let Some(run) = &self.options.taken_over_run {
             self.take_over(run, &self.playbook_hosts(paths)?).await?;

@@ -70,6 +70,8 @@ pub enum StepKind {
     Flush(Option<Arc<Task>>),
     /// The end of a block with `rescue` or `always`. An unrescued failure is propagated from here.
     BlockEnd(Section),
+    /// Follows the tasks that the handler with this number has included.
+    HandlerEnd(usize),
 }
 
 impl Step {
@@ -78,13 +80,18 @@ impl Step {
         match &self.kind {
             StepKind::Task(task) | StepKind::Handler(task, _) => Some(task),
             StepKind::Flush(task) => task.as_ref(),
-            StepKind::BlockEnd(_) => None,
+            StepKind::BlockEnd(_) | StepKind::HandlerEnd(_) => None,
         }
     }
     /// Returns the short name of the task's module; empty if the step has no task.
     pub fn module(&self) -> &str {
         self.task().map_or("", |t| playbook::short_name(&t.action.module))
     }
+    /// Returns true if the step only marks the end of other steps.
+    pub(crate) fn is_end(&self) -> bool {
+        matches!(self.kind, StepKind::BlockEnd(_) | StepKind::HandlerEnd(_))
+    }
+
     /// Returns true for a dynamic include, whose steps are known only when it is reached.
     pub fn is_include(&self) -> bool {
         matches!(self.module(), "include_tasks" | "include_role" | "include")

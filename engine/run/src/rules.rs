@@ -1,7 +1,7 @@
 //! The inventory variables that restrict what runs may do to a host.
 //!
 //! They are read from the inventory alone and are never rendered, so that neither a playbook, `-e`
-//! nor a host's facts can lift a restriction.
+//! nor a host's facts can lift a restriction. Anywhere else they are an error.
 
 pub mod ineffective;
 
@@ -39,6 +39,10 @@ impl HostRules {
         host: &str,
     ) -> Result<()> {
         let layers = inventory.variable_layers(host, playbook_vars);
+        let mut variables = layers.iter().flat_map(|layer| layer.iter());
+        if let Some(error) = variables.find_map(|(name, var)| ineffective::mistake_in(name, var)) {
+            return Err(Box::new(error));
+        }
         if let Some(var) = layers.iter().rev().find_map(|layer| layer.get(REQUIRE_PLAN)) {
             let invalid = |reason: String| invalid_value(REQUIRE_PLAN, var, host, &reason);
             self.requires_plan |=

@@ -16,6 +16,7 @@ mod scope;
 mod task_results;
 mod unknown;
 
+use crate::rules::ineffective::forbid_rule;
 pub use cache::FactCache;
 pub use context::{Context, Section, SectionKind};
 use inventory::{Inventory, PlaybookVars, UnreadableVars, Var, merge};
@@ -519,6 +520,7 @@ pub fn parse_extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, 
         && option.contains('=')
     {
         for (name, node) in playbook::parse_key_values(option, &source)? {
+            forbid_rule(&name, node.place())?;
             language::outside::record_variable(&name, node.raw_value());
             vars.insert(name, Binding::Source(node));
         }
@@ -539,6 +541,7 @@ pub fn parse_extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, 
             let name = key.as_str().ok_or_else(|| {
                 Diagnostic::input("a variable name must be a string").at(key.place())
             })?;
+            forbid_rule(name, key.place())?;
             if !source.is_secret() {
                 language::outside::record_variable(name, value.raw_value());
             }

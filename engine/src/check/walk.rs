@@ -19,7 +19,7 @@ use playbook::{
     Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, playbook_file, short_name,
 };
 use run::graph::check::{has_template, variable_syntax_error};
-use run::rules::ineffective::variable_warnings;
+use run::rules::ineffective::{mistake_in, variable_warnings};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -290,7 +290,9 @@ impl<'a> Checker<'a> {
             self.read_variable_file(&file);
             let vars = self.loader.load_variables(&file);
             for (name, node) in vars.iter().flatten() {
-                self.warn_once(variable_warnings(name, &inventory::Var::Source(node.clone())));
+                let var = inventory::Var::Source(node.clone());
+                mistake_in(name, &var).into_iter().for_each(|error| self.error(error));
+                self.warn_once(variable_warnings(name, &var));
             }
         }
     }

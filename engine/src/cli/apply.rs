@@ -19,6 +19,7 @@ use super::setup::options::{
 };
 use super::setup::session::Session;
 use super::undo::UndoOnFailure;
+use language::diagnostic::Kind;
 use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_UNREACHABLE};
 use plan::calls::HostCalls;
 use plan::document::PlanDocument;
@@ -174,7 +175,13 @@ impl Apply {
                 (attempts::key_of_session(&session), self.apply_playbooks(session))
             }
         };
-        let outcome = outcome.or_else(saved::succeed_if_already_applied);
+        let outcome = match outcome.as_ref().map_err(Vec::as_slice) {
+            Err([finding]) if finding.kind == Kind::Applied => {
+                eprint(&format!("Nothing to do: {}.\n", finding.summary));
+                Ok(EXIT_DONE)
+            }
+            _ => outcome,
+        };
         if let Some(key) = key.filter(|_| !self.check) {
             attempts::record(key, started, &outcome);
         }

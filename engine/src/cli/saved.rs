@@ -246,7 +246,7 @@ pub(super) fn validate(
     };
     if let Some(applied_at) = saved.applied.as_ref().filter(|_| !resumes) {
         if saved.is_fully_applied {
-            // Only the hosts know whether it has been undone since.
+            // Only the hosts know whether they still have its end state.
             let run = open_session()?.new_run(false, Arc::new(ProgressDisplay::new(0, true)))?;
             runtime()?.block_on(async {
                 let hosts = saved.plan.hosts();
@@ -255,11 +255,10 @@ pub(super) fn validate(
                 check_result
             })?;
         }
-        return Err(vec![reviewed.already_applied_error(
-            applied_at,
-            saved.applied_by.as_deref().unwrap_or_default(),
-            saved.is_fully_applied,
-        )]);
+        return Err(vec![
+            reviewed
+                .already_applied_error(applied_at, saved.applied_by.as_deref().unwrap_or_default()),
+        ]);
     }
     let changed_inputs = saved.stale_inputs();
     if !changed_inputs.is_empty() {
@@ -450,18 +449,6 @@ pub(super) fn update_plan_file(path: &Path, saved: &PlanDocument) -> Result<(), 
         return Ok(());
     }
     saved.save(&path).map_err(|e| vec![*e])
-}
-
-/// If the only error is that the plan was already applied, prints "Nothing to do" and returns exit
-/// code 0. Other errors pass through.
-pub(super) fn succeed_if_already_applied(errors: Vec<Diagnostic>) -> CommandResult {
-    match errors.as_slice() {
-        [only] if only.kind == Kind::Applied => {
-            eprint(&format!("Nothing to do: {}.\n", only.summary));
-            Ok(EXIT_DONE)
-        }
-        _ => Err(errors),
-    }
 }
 
 /// Changes to this clone's copy of the directory in which the plan was made, because the plan's

@@ -217,8 +217,8 @@ impl Server {
         job: &str,
         arguments: &[String],
     ) -> (u8, Option<BTreeMap<String, usize>>) {
-        let counts_drift =
-            arguments[0] == "drift" && !arguments.iter().any(|word| word.starts_with("--format"));
+        let is_drift = arguments[0] == "drift";
+        let counts_drift = is_drift && !arguments.iter().any(|word| word.starts_with("--format"));
         let mut command = tokio::process::Command::new(&self.program);
         // Setting `argv[0]` makes the executable behave as that Ansible program.
         let arguments = match arguments.split_first() {
@@ -232,6 +232,10 @@ impl Server {
             .args(arguments)
             .args(if counts_drift { &["--format", "json"][..] } else { &[] })
             .current_dir(directory);
+        if is_drift {
+            let directory = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
+            command.arg(format!("--alert-name={job} in {}", directory.display()));
+        }
         if let Some(BusAddress { servers, folder: directory }) = &self.bus {
             command.env("ENGINE_BUS", servers).env("ENGINE_BUS_FOLDER", directory.path());
         }

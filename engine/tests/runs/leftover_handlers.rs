@@ -251,3 +251,50 @@ fn it_follows_a_renamed_project() {
     project.run(0, &format!("{APPLY} --project new"));
     assert_eq!(project.lines("log"), ["shop"]);
 }
+
+#[test]
+fn an_included_handler_stays_pending_until_its_last_task_has_succeeded() {
+    let project = site(&play(&[WRITE], "{name: Reload, include_tasks: reload.yaml}"));
+    project.write("reload.yaml", format!("[{GATE}, {{shell: echo reloaded >>log}}]"));
+    let project = fail_and_repair(project);
+    assert_apply_logs(&project, &["reloaded"]);
+    assert_apply_logs(&project, &["reloaded"]);
+}
+
+#[test]
+fn a_notification_that_cannot_be_stored_fails_only_if_its_handler_does_not_run() {
+    for (code, ending) in [(0, "{ping: }"), (3, "{meta: end_play}"), (3, GATE)] {
+        let project = site(&play(&[EARLY, WRITE, ending], RELOAD));
+        // The temporary file of `handlers.json` cannot be created.
+        project.write(".state/engine/handlers.new/file", "");
+        let output = project.run(code, APPLY);
+        assert_eq!(output.contains("`Reload` has not run"), code != 0, "{output}");
+        assert_eq!(project.lines("conf"), ["x"]);
+    }
+}
+
+#[test]
+fn a_damaged_record_is_work_left_until_it_is_settled() {
+    let project = failed_site();
+    project.write(STATE_FILE, "{");
+    project.run(3, "drift -i hosts");
+    project.run(2, APPLY);
+    assert!(project.run(2, "drift -i hosts").contains("pending handlers"));
+    project.run(0, "project settle -i hosts --keep --yes --resource=record\t*");
+    project.run(0, APPLY);
+    project.run(0, "drift -i hosts");
+}
+
+#[test]
+fn a_renamed_handler_or_play_is_work_left_until_it_is_discarded() {
+    for old in ["Reload", "Web"] {
+        let project = failed_site();
+        project.write("site.yaml", play(&[EARLY, WRITE, LATE], RELOAD).replace(old, "Renamed"));
+        for _ in 0..2 {
+            assert!(project.run(2, APPLY).contains("stays pending"));
+        }
+        project.run(2, "drift -i hosts");
+        project.run(0, "handlers discard -i hosts --all");
+        project.run(0, APPLY);
+    }
+}

@@ -42,6 +42,10 @@ impl LocalProject {
 
     /// Starts `engine`. Saved plans need no `-i`, because they record their inventory.
     pub(crate) fn start(&self, args: &[&str]) -> Child {
+        self.command(args).spawn().unwrap()
+    }
+
+    pub(crate) fn command(&self, args: &[&str]) -> std::process::Command {
         let home = self.0.path();
         let mut command = launcher::isolated(home, home, self.path("state"));
         command.args(args).env("USER", "me");
@@ -50,7 +54,8 @@ impl LocalProject {
         {
             command.args(["-i", "hosts"]);
         }
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
     }
 
     /// Runs `engine`, asserts its exit code and returns its output.

@@ -3,12 +3,14 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod async_jobs;
+mod completed_commands;
 mod config_keys;
 mod control_flow;
 mod copied_modes;
 mod deleted_secrets;
 mod destroy;
 mod drift;
+mod end_states;
 mod generated;
 mod genesis;
 mod genesis_founders;
@@ -46,4 +48,5 @@ mod stored_records;
 mod stored_secrets;
 mod trees;
 mod undo;
+mod unfinished_tasks;
 mod warm_python;

@@ -158,6 +158,31 @@ fn an_outdated_checkout_grants_it_again_only_after_a_review() {
 }
 
 #[test]
+fn a_shallow_clone_grants_it_again_only_from_a_newer_commit() {
+    let team = team_of(&["ann", "bob"]);
+    // Commits have their dates in seconds.
+    let commit_later = |people: &[&str]| {
+        std::thread::sleep(std::time::Duration::from_millis(1100));
+        team.commit("1", people);
+    };
+    let cut_history = || {
+        team.git("checkout -q --detach");
+        std::fs::copy(team.path(".git/HEAD"), team.path(".git/shallow")).unwrap();
+    };
+    commit_later(&["ann"]);
+    team.run(0, PRUNE);
+    team.git("checkout -q HEAD~1");
+    cut_history();
+    assert!(team.run(3, "apply --yes").contains("refused to grant access"));
+    assert_eq!(team.people_on("db"), ["ann"]);
+
+    commit_later(&["ann", "bob", "cy"]);
+    cut_history();
+    team.run(0, "apply --yes");
+    assert_eq!(team.people_on("db"), ["ann", "bob", "cy"]);
+}
+
+#[test]
 fn a_later_commit_may_grant_it_again() {
     let team = team_of(&["ann", "bob"]);
     for people in [&["ann"][..], &["ann", "bob"], &["ann"]] {

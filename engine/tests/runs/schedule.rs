@@ -173,3 +173,29 @@ fn running_jobs_finish_before_shutdown() {
     assert!(rest.iter().any(|line| line.starts_with("slow: exited with code 0")), "{rest:?}");
     assert_eq!(directory.read("out"), "two\n");
 }
+
+#[test]
+fn drift_notifies_once_for_each_new_finding() {
+    let directory = directory();
+    directory.write("ansible.cfg", "[notify]\non = failure\nmail = ops@example.org\n");
+    let sendmail = directory.path("bin/sendmail");
+    std::fs::create_dir(directory.path("bin")).unwrap();
+    std::fs::write(&sendmail, "#!/bin/sh\ncat >>mailbox\n").unwrap();
+    std::fs::set_permissions(&sendmail, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+        .unwrap();
+    let path = format!("{}:/usr/bin:/bin", directory.path("bin").display());
+    let mails_after = |args: &[&str], content: &str| {
+        directory.write("out", content);
+        directory.command(args).env("PATH", &path).output().unwrap();
+        directory.read("mailbox").matches("Subject: drift found").count()
+    };
+    let serve = ["serve", "--once"];
+    assert_eq!(mails_after(&serve, "one\n"), 0);
+    assert_eq!(mails_after(&serve, "by hand\n"), 1);
+    assert_eq!(mails_after(&serve, "by hand\n"), 1);
+    assert_eq!(mails_after(&serve, "one\n"), 1);
+    assert_eq!(mails_after(&serve, "by hand\n"), 2);
+    assert_eq!(mails_after(&["drift"], "by hand\n"), 3);
+    let mailbox = directory.read("mailbox");
+    assert!(mailbox.contains("web: file") && !mailbox.contains("by hand"), "{mailbox}");
+}

@@ -79,7 +79,7 @@ arguments! {
 
 module! {
     name: "mongodb_user", collection: "community.mongodb", aliases: [], effects: World,
-    traits: [changes_omit_secrets, client_programs = &["mongosh", "mongo"]],
+    traits: [checked_without = &["password"], changes_omit_secrets, client_programs = &["mongosh", "mongo"]],
     resources: |task| task.resources(Kind::MongodbUser, "{database}.{name}"),
     doc: "Manages MongoDB users through the `mongosh` or `mongo` shell on the task's host. \
           Passwords reach the shell in a file that only the current user can read. Tested against \

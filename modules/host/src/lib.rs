@@ -192,6 +192,8 @@ struct TaskState {
     has_journalled_start: bool,
     /// True once the task's pending handlers are written.
     has_recorded_handlers: bool,
+    /// Why they could not be written.
+    notification_failure: Option<String>,
     /// The paths at or below which an observed command was found to write.
     observed_writes: Vec<PathBuf>,
     warnings: Vec<String>,

@@ -3,6 +3,7 @@
 use crate::state_files::journal_files::PendingJournalEntry;
 use crate::{Host, Overlay, TaskState, processes};
 use protocol::model::text::Text;
+use protocol::wire::GuardedAttempt;
 use protocol::wire::Notifications;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -30,6 +31,8 @@ pub struct ModuleRun {
     pub notifications: Notifications,
     /// The journal entry to write before the first change.
     pub start_entry: Option<PendingJournalEntry>,
+    /// Set for a task with `creates` or `removes`.
+    pub attempt: Option<Box<GuardedAttempt>>,
     /// The ID under which whatever affects logins is backed up before it changes.
     pub access_backup_id: Option<String>,
     /// True if the arguments contain a secret, so that everything the module writes is secret.

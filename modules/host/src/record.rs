@@ -258,6 +258,7 @@ impl Host {
         if !std::mem::replace(&mut self.task.has_journalled_start, true) {
             self.run.start_entry.iter().for_each(|entry| entry.write());
         }
+        self.persist_guarded_task();
         self.persist_pending_handlers();
     }
 
@@ -275,7 +276,13 @@ impl Host {
             self.warn(format!(
                 "if this run is interrupted, the next run will not run the pending handlers: {why}"
             ));
+            self.task.notification_failure = Some(why);
         }
+    }
+
+    /// Returns why the task's pending handlers could not be written, if that has failed.
+    pub fn take_notification_failure(&mut self) -> Option<String> {
+        self.task.notification_failure.take()
     }
 
     /// Records a change that is about to be made. If the reviewed plan does not permit it, every

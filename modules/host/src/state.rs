@@ -2,5 +2,5 @@
 
 pub use crate::records::ledger::journal;
 pub use crate::state_files::{
-    applied_plans, leftovers, pending_handlers, private_directory, run_lock, store,
+    applied_plans, leftovers, pending_handlers, private_directory, run_lock, sent_alerts, store,
 };

@@ -111,6 +111,9 @@ pub struct ModuleTraits {
     pub fact_variables: &'static [&'static str],
     /// The arguments that hold the content of a whole file, which may be secret.
     pub file_content_arguments: &'static [&'static str],
+    /// The arguments that `drift` does not need to check that the task's resource exists and runs. If
+    /// the ledger cannot store them, it checks the task without them.
+    pub checked_without: &'static [&'static str],
     /// The arguments with which a task may replace existing content. `removal_argument` does not
     /// restore that content.
     pub replacing_arguments: &'static [&'static str],
@@ -179,6 +182,7 @@ impl ModuleTraits {
         client_programs: &[],
         fact_variables: &[],
         file_content_arguments: &[],
+        checked_without: &[],
         replacing_arguments: &[],
         secret_arguments: &[],
         withheld_arguments: &[],

@@ -80,6 +80,9 @@ pub enum FailureCause {
     NonZeroExit,
     /// The service that the task waits for has stopped for good, so a retry cannot succeed.
     DeadService,
+    /// The command was not started, because only the operator can tell whether it has to run. The
+    /// host stops, whatever `ignore_errors` and `rescue` say.
+    NeedsDecision,
 }
 
 /// A value that could not be written.

@@ -25,9 +25,9 @@ pub use handlers::{HandlerOwner, HandlerQuery, Notification, Notifier, PendingHa
 pub use live_output::{LiveOutput, OutputLines};
 pub use lock::{LockResponse, OrphanedAgent, RunIdentity};
 pub use request::{
-    Inspection, JobSettings, JournalStep, LedgerQuery, LockoutProtection, Mode, Notifications,
-    Operation, Permission, Planning, ProcessSettings, QueuePosition, Recording, Request,
-    RollbackTimer, Secrecy, Secrets, Session,
+    GuardedAttempt, Inspection, JobSettings, JournalStep, LedgerQuery, LockoutProtection, Mode,
+    Notifications, Operation, Permission, Planning, ProcessSettings, QueuePosition, Recording,
+    Request, RollbackTimer, Secrecy, Secrets, Session, call_digest,
 };
 pub use response::{InterruptedStepState, Response, Status};
 use serde::{Deserialize, Serialize};
@@ -138,7 +138,8 @@ pub enum ToAgent {
     },
     /// Every host has recorded the run's success: delete its journal.
     DeleteJournal,
-    /// A journalled request failed but the run continues, so its result is final.
+    /// The run has accepted the result of a journalled request, although the request failed or
+    /// `failed_when` could have rejected it.
     MarkFailureFinal(Box<JournalStep>),
     /// List a project's interrupted runs on this host.
     FindInterruptedRuns(String),
@@ -149,6 +150,8 @@ pub enum ToAgent {
         /// If true, cancel the timer and keep the changes that it guards.
         disarm: bool,
     },
+    /// Manage the rollback that follows a reboot, for the run with this ID.
+    GuardBoot(String, BootGuardStep),
     /// Open the SSH port in the firewall that the run with this ID enabled.
     OpenSshPort(String),
     /// Check whether the firewall would block new logins if this plan were applied.
@@ -265,6 +268,8 @@ pub enum FromAgent {
     InterruptedRuns(Vec<String>),
     /// The response to `CheckRollbackTimer`.
     RollbackTimerState(RollbackState),
+    /// The response to `GuardBoot`, or why the boot cannot be guarded.
+    BootGuarded(Result<RollbackState, String>),
     /// The response to `RollBackAccess`.
     AccessRolledBack(RollbackState),
     /// The response to `OpenSshPort`: the port and the firewall.
@@ -362,4 +367,15 @@ pub enum RollbackState {
     Disarmed,
     /// It expired, and these resources were restored.
     PutBack(Vec<String>),
+}
+
+/// The steps that protect a reboot against settings which take effect only then.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BootGuardStep {
+    /// Keep a copy of the lockout guard's backups, which the next login test deletes.
+    KeepBackups,
+    /// Restore those copies this many seconds after the next boot.
+    Arm(u64),
+    /// Keep the changes, unless they have been rolled back already.
+    Disarm,
 }

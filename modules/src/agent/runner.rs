@@ -257,10 +257,14 @@ pub(super) fn process_messages(
             }
             ToAgent::MarkFailureFinal(step) => {
                 records.journal.mark_failure_final(&step);
+                host::ledger::accept_step(&step);
                 continue;
             }
             ToAgent::CheckRollbackTimer { id, disarm } => {
                 Event::send(FromAgent::RollbackTimerState(rollback::check_timer(&id, disarm)))
+            }
+            ToAgent::GuardBoot(id, step) => {
+                Event::send(FromAgent::BootGuarded(rollback::boot::guard(&id, step)))
             }
             ToAgent::OpenSshPort(id) => Event::send(FromAgent::SshPortOpened(
                 rollback::access::open_ssh_port(&mut host, &id),

@@ -4,6 +4,7 @@ mod access;
 mod accounts;
 mod agent_delivery;
 mod agent_lifetime;
+mod boot_guard;
 mod bus;
 mod bus_logins;
 mod connections;

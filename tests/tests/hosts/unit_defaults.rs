@@ -205,3 +205,26 @@ fn the_user_of_a_node_edits_its_own_settings() {
         "node 600\nport = 2"
     );
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn drift_checks_a_unit_with_a_secret_and_notices_a_wiped_host() {
+    let host = HostFixture::new(&[]);
+    let task = r#"
+    - systemd_unit: {name: shop, argv: [/bin/sleep, infinity], service: {Environment: {TOKEN: "{{ token }}"}}}
+      vars: {token: c4nary-c4nary}
+"#;
+    host.engine(&["apply", "--yes", "--sensitive", "token"], task).expect_exit(0);
+    let drift = |more: &[&str]| {
+        let args = ["drift", "-i", "hosts.yaml"].into_iter().chain(more.iter().copied());
+        tests::Program::engine(args, host.path(), host.path()).run()
+    };
+    assert!(drift(&[]).expect_exit(0).out.contains("Drift: none"));
+    assert_eq!(host.sh("grep -rl c4nary /var/lib/engine; true"), "");
+    host.sh("systemctl stop shop");
+    assert!(drift(&[]).expect_exit(2).out.contains("shop.service"));
+
+    host.sh("rm -r /var/lib/engine");
+    assert!(drift(&[]).expect_exit(2).out.contains("has no record of an apply"));
+    drift(&["--ignore", "host node-*"]).expect_exit(0);
+}

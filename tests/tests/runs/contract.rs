@@ -11,6 +11,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod controller_inputs;
+mod cut_short;
 mod pause;
 mod resources;
 mod side_paths;
@@ -216,7 +217,7 @@ fn kubernetes_with_a_real_api_server() {
     check_contract("kubernetes", &json!({"all": {"hosts": {HOST: host}}}).to_string());
 }
 
-/// Declares the two tests of each group, whose host needs these packages.
+/// Declares the three tests of each group, whose host needs these packages.
 macro_rules! groups {
     ($($group:ident: $packages:expr,)*) => {
         $(
@@ -226,6 +227,17 @@ macro_rules! groups {
                 check_on_test_host(stringify!($group), $packages);
             }
         )*
+
+        mod interrupted {
+            use super::*;
+            $(
+                #[test]
+                #[ignore = "needs test hosts"]
+                fn $group() {
+                    cut_short::check(stringify!($group), $packages);
+                }
+            )*
+        }
 
         mod unreviewed {
             use super::*;

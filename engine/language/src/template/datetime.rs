@@ -4,6 +4,7 @@ pub(crate) mod arithmetic;
 mod methods;
 
 use crate::python::datetime::{MICROS_PER_SECOND, Temporal, delta_parts, microsecond, parse};
+use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::errors::template_error;
 use crate::template::values::{frame, integers};
@@ -53,7 +54,11 @@ pub(crate) fn from_data(value: &Value) -> Option<JinjaValue> {
 pub(crate) fn read_clock() -> Result<i128, Error> {
     frame::record_volatile_use("the current time");
     frame::require_task_started(frame::Frame::current().as_deref())?;
-    Ok(jiff::Timestamp::now().as_microsecond().into())
+    Ok(if are_volatile_values_constant() {
+        0
+    } else {
+        jiff::Timestamp::now().as_microsecond().into()
+    })
 }
 
 /// Converts seconds to microseconds, rounding half to even as Python does.

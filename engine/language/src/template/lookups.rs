@@ -27,6 +27,7 @@ use crate::confinement::{self, Identity, IdentityBuilder};
 use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::offline::{self, Cause, CauseKind};
 use crate::plugins::{Kind as PluginKind, Plugin};
+use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::yaml::Node;
 use minijinja::{Error, Value as JinjaValue};
 use protocol::value::Value;
@@ -171,6 +172,10 @@ impl Implementation {
             }
             _ if speculation::is_speculative() => Err(template_error("its task has not started")),
             Implementation::BuiltIn(_) if !EXTERNAL_LOOKUPS.contains(&short_name) => Ok(()),
+            // The two exceptions have constants of their own.
+            _ if are_volatile_values_constant() && !matches!(short_name, "password" | "pipe") => {
+                Err(taint::unknown_error(&format!("the lookup `{name}`")))
+            }
             // In a plan, `password` only reads files.
             _ if short_name != "password" && !frame.may_execute() => {
                 Err(taint::unknown_error(&format!("the lookup `{name}`")))

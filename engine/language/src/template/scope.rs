@@ -4,6 +4,7 @@ pub(crate) mod cache;
 pub(crate) mod omit;
 pub(crate) mod settings;
 pub(crate) mod speculation;
+pub(crate) mod volatile;
 
 use crate::yaml::Node;
 use protocol::value::Value;
@@ -52,6 +53,8 @@ pub trait Scope: Send + Sync {
     }
     /// Receives each rendered value that contains a secret, so that it can be redacted in messages.
     fn hear(&self, _secret: &Value) {}
+    /// Called if a template uses the time or a random value.
+    fn record_volatile_use(&self) {}
     /// Returns why this undefined variable might be defined during apply, or `None` if it is
     /// definitely undefined.
     fn open(&self, _name: &str) -> Option<String> {

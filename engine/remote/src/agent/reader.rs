@@ -121,6 +121,7 @@ impl Reader {
             | FromAgent::RunEndRecorded(_)
             | FromAgent::InterruptedRuns(_)
             | FromAgent::RollbackTimerState(_)
+            | FromAgent::BootGuarded(_)
             | FromAgent::SshPortOpened(_)
             | FromAgent::PredictedLockout(_)
             | FromAgent::Locked(..)

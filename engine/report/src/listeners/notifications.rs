@@ -6,7 +6,9 @@ use super::slack::{
 };
 use super::{JobEvent, Listener, post_json, qualified_task_name, string_field, warn_failure};
 use language::locks::lock;
+use language::printable::escape_single_line;
 use serde_json::{Map, Value as Json, json};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 /// Failure messages are truncated to this many characters.
@@ -55,8 +57,28 @@ fn run_status(data: &Map<String, Json>) -> &'static str {
     }
 }
 
-/// Formats a Slack message: the first failures, then the hosts.
-fn slack_text(title: &str, failures: &[String], data: &Map<String, Json>) -> String {
+/// The result of a drift check.
+#[derive(Debug)]
+pub struct DriftAlert {
+    /// The verdict.
+    pub status: DriftStatus,
+    /// What differs or is left to do, by host.
+    pub findings: BTreeMap<String, BTreeSet<String>>,
+}
+
+/// The verdict of a drift check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DriftStatus {
+    /// Nothing was found.
+    Ok,
+    /// A host differs, or has work left.
+    Drifted,
+    /// A host could not be checked.
+    Failed,
+}
+
+/// Formats a Slack message: the first failures, then the table of hosts.
+fn slack_text(title: &str, failures: &[String], table: &str) -> String {
     let mut text = String::new();
     for failure in failures {
         if !text.is_empty() && text.len() + failure.len() > MAX_SLACK_FAILURE_BYTES {
@@ -68,7 +90,7 @@ fn slack_text(title: &str, failures: &[String], data: &Map<String, Json>) -> Str
     if !text.is_empty() {
         text.push('\n');
     }
-    text.push_str(&format_short_stats_table(data));
+    text.push_str(table);
     format!("*{}*\n{}", escape_for_slack(title), code_block(&text))
 }
 
@@ -107,7 +129,7 @@ impl Notifier {
     /// one fails.
     fn send(&self, data: &Map<String, Json>) {
         let document = self.build_summary(data);
-        let user_agent = concat!("engine/", env!("CARGO_PKG_VERSION"));
+
         let title = format!(
             "{} {}",
             string_field(data, "playbook"),
@@ -122,25 +144,53 @@ impl Notifier {
                     + "\n"
             })
             .collect();
-        if let Some(Err(error)) =
-            self.webhook.as_ref().map(|url| post_json(url, &document, user_agent, true))
-        {
-            warn_failure("the webhook notification could not be sent", &error);
+        let slack = slack_text(&title, &failures, &format_short_stats_table(data));
+        let mail = format!("{}\n{}", failures.concat(), format_stats_table(data));
+        self.deliver(&document, &slack, &title, mail.trim_start());
+    }
+
+    /// Sends the result of a drift check if `when` selects it. Drift counts as a failure. Returns false
+    /// if a target could not be reached.
+    pub fn send_drift(&self, alert: &DriftAlert) -> bool {
+        let (status, title) = match alert.status {
+            DriftStatus::Ok if self.when != NotifyWhen::Always => return true,
+            DriftStatus::Ok => ("ok", "no drift"),
+            DriftStatus::Drifted => ("drifted", "drift found"),
+            DriftStatus::Failed => ("failed", "the drift check failed"),
+        };
+        let document = json!({
+            "command": "drift",
+            "status": status,
+            "started": self.started,
+            "ended": plan::document::now(),
+            "user": remote::user_at_machine(),
+            "findings": alert.findings,
+        });
+        let mut lines = Vec::new();
+        for (host, findings) in &alert.findings {
+            let line = |finding| format!("{}\n", escape_single_line(&format!("{host}: {finding}")));
+            lines.extend(findings.iter().map(line));
         }
-        let message = || json!({"text": slack_text(&title, &failures, data)});
-        if let Some(Err(error)) =
-            self.slack.as_ref().map(|url| post_json(url, &message(), user_agent, true))
-        {
-            warn_failure("the chat notification could not be sent", &error);
+        self.deliver(&document, &slack_text(title, &lines, ""), title, &lines.concat())
+    }
+
+    /// Sends each target its form of a notification. Returns false if any has failed.
+    fn deliver(&self, document: &Json, slack: &str, subject: &str, mail: &str) -> bool {
+        let user_agent = concat!("engine/", env!("CARGO_PKG_VERSION"));
+        let post = |url: &String, body: &Json| post_json(url, body, user_agent, true);
+        let results = [
+            ("webhook", self.webhook.as_ref().map(|url| post(url, document))),
+            ("chat", self.slack.as_ref().map(|url| post(url, &json!({"text": slack})))),
+            ("email", self.mail.as_ref().map(|envelope| envelope.send(subject, mail))),
+        ];
+        let mut is_delivered = true;
+        for (target, result) in results {
+            if let Some(Err(error)) = result {
+                warn_failure(&format!("the {target} notification could not be sent"), &error);
+                is_delivered = false;
+            }
         }
-        if let Some(Err(error)) = self.mail.as_ref().map(|envelope| {
-            envelope.send(
-                &title,
-                format!("{}\n{}", failures.concat(), format_stats_table(data)).trim_start(),
-            )
-        }) {
-            warn_failure("the email notification could not be sent", &error);
-        }
+        is_delivered
     }
 }
 
@@ -190,7 +240,8 @@ mod tests {
         let data = json!({"processed": hosts, "failures": {"web699": 1}, "changed": {"web5": 2}});
         let failures =
             vec![format!("web699: t: ```<!here> {}\n", "x".repeat(MAX_MESSAGE_CHARS)); 20];
-        let text = slack_text("p failed", &failures, data.as_object().unwrap());
+        let text =
+            slack_text("p failed", &failures, &format_short_stats_table(data.as_object().unwrap()));
         assert!(text.starts_with("*p failed*\n```\nweb699: t: ") && text.len() < 4000, "{text}");
         assert!(text.matches("```").count() == 2 && !text.contains('<'), "{text}");
         let rows: Vec<&str> = text.lines().skip_while(|line| !line.starts_with("host ")).collect();

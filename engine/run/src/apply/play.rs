@@ -104,8 +104,9 @@ pub(crate) fn build_graph(
     let (batch, steps) = compile_batch(run, occurrence, instance, Default::default(), &scope)?;
     let may_change =
         |step: &Arc<Step>| step.is_include() || step.task().is_some() && needs_plan(step.module());
-    run.warn_about_unknown_kinds();
+    run.check_rule_variables()?;
     missing_handlers::warn_before_run(run, &batch, &steps);
+    run.records.guarded_tasks.add_play(&batch.instance, &steps);
     // One refusal is enough for all plays.
     if !run.is_rejected_by_rule() && steps.iter().any(may_change) {
         run.require_plan_for(&batch.instance.batch)?;
@@ -376,6 +377,7 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
     walk_steps(run, &batch, steps, batch.hosts()).await;
     prune_points::prune(run, &batch, None, &batch.hosts()).await;
     batch.clear_finished_handlers(run).await;
+    batch.report_lost_handlers(run);
     lock(&run.pruning.finished_batches).extend(flush.map(|flush| (batch.clone(), flush)));
     let mut failed = count_failed(run, &batch.instance.batch);
     if failed > 0 && batch.has_fatal_failure.load(Ordering::Relaxed) {
@@ -544,6 +546,8 @@ fn compile_batch(
         failed_earlier,
         group_wave,
         inherited_handlers: Mutex::default(),
+        included_handlers: Mutex::default(),
+        unstored_handlers: Mutex::default(),
         outline: Mutex::new(PlayOutline::new(&expansion.steps)),
         include_requests: Mutex::default(),
         settled_includes: Mutex::default(),

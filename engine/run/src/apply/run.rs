@@ -30,6 +30,7 @@ pub(crate) mod review;
 pub(crate) mod rules;
 pub(crate) mod secret_arguments;
 pub(crate) mod selection;
+mod stranded_handlers;
 mod uncleared_handlers;
 
 use crate::graph::compile::Compiler;

@@ -17,6 +17,7 @@ pub(crate) mod statistics;
 mod undefined;
 pub(crate) mod unknown;
 
+use super::run::records::unfinished_tasks;
 use crate::apply::action;
 use crate::apply::context::{RolledBack, TaskContext, pipelining, step_scope};
 use crate::apply::module::check_mode::is_only_checked;
@@ -198,7 +199,8 @@ async fn run_and_commit(
     }
     check_mode_dependence::commit_registered(&ctx);
     let continues = apply_outcome(&ctx, step, outcome, elapsed);
-    run.finish_journal_steps(host, continues, status == Status::Failed).await;
+    let may_have_failed = status == Status::Failed || unfinished_tasks::awaits_verdict(task);
+    run.finish_journal_steps(host, continues, may_have_failed).await;
     run.progress.end_task(host);
     if may_withdraw_notifications {
         // The host recorded handlers as pending that turned out not to be notified.

@@ -52,7 +52,9 @@ impl Run {
                     offline::variables_directory(&dir),
                     self.templates.vault(),
                 )?;
-                self.warn_about_unknown_kinds();
+                if let Err(error) = self.check_rule_variables() {
+                    self.tolerate(vec![*error], &occurrence.play.path)?;
+                }
                 self.fleet
                     .playbook_vars_warnings()
                     .into_iter()
@@ -68,7 +70,7 @@ impl Run {
                 return Err(errors);
             }
         }
-        self.compiler.unknown_tag_warnings().into_iter().for_each(|warning| self.warn(warning));
+        self.compiler.check_tags()?.into_iter().for_each(|warning| self.warn(warning));
         Ok(())
     }
 }

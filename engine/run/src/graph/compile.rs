@@ -51,7 +51,7 @@ pub struct Compiler {
     /// used.
     pub facts_modules: Vec<String>,
     next_id: AtomicU32,
-    /// Collects tags until `unknown_tag_warnings` is called. `None` if the selection names no tag.
+    /// Collects tags until `check_tags` is called. `None` if the selection names no tag.
     tag_survey: Mutex<Option<TagSurvey>>,
     task_survey: Mutex<unrecorded_tasks::TaskSurvey>,
 }

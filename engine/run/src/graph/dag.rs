@@ -304,7 +304,7 @@ fn is_delegated(step: &Step) -> bool {
 
 /// Returns true if a step may observe or change more than its own host.
 pub(crate) fn reaches_other_hosts(step: &Step) -> bool {
-    if matches!(step.kind, StepKind::BlockEnd(_)) {
+    if step.is_end() {
         return false;
     }
     is_delegated(step)

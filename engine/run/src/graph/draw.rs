@@ -126,6 +126,7 @@ fn step_name(kind: &StepKind) -> String {
         }
         StepKind::Flush(_) => "run notified handlers".into(),
         StepKind::BlockEnd(_) => "end of block".into(),
+        StepKind::HandlerEnd(_) => "end of handler".into(),
     }
 }
 

@@ -1,15 +1,19 @@
 //! Finds rules that have no effect: entries of `engine_protect` whose kind no built-in module reports, and
-//! misspelt variables.
+//! misspelt or misplaced variables.
 
 use super::{PROTECT, REQUIRE_PLAN, literal_value, located_at, parse_protect_patterns};
 use inventory::{Inventory, PlaybookVars, Var};
 use language::diagnostic::Diagnostic;
+use language::diagnostic::Result;
+use language::source::SourceLocation;
 use protocol::arguments::{closest_match, is_single_typo};
 use protocol::kind::Kind;
 use protocol::model::resource::naming::TaskArguments;
 use protocol::value::Value;
 use protocol::wildcard::matches;
 
+/// The variables that restrict what a run may do.
+const RULES: [&str; 2] = [PROTECT, REQUIRE_PLAN];
 /// The variables that `engine` itself reads.
 const VARIABLES: [&str; 8] = [
     PROTECT,
@@ -25,17 +29,32 @@ const VARIABLES: [&str; 8] = [
 /// Kubernetes kinds that differ from a built-in kind only in their capital letter.
 const KUBERNETES_HOMONYMS: [&str; 2] = ["Service", "Certificate"];
 
-/// Returns a warning for each entry with an unknown kind and each misspelt variable, in an inventory and in
-/// the variable files next to a playbook.
-pub fn unknown_kind_warnings(
-    inventory: &Inventory,
-    playbook_vars: Option<&PlaybookVars>,
-) -> Vec<Diagnostic> {
+/// Lists the variables of an inventory, and those in the files next to a playbook.
+fn all_variables<'a>(
+    inventory: &'a Inventory,
+    playbook_vars: Option<&'a PlaybookVars>,
+) -> impl Iterator<Item = (&'a String, &'a Var)> {
     let groups = inventory.groups.values().flat_map(|group| [&group.vars, &group.files]);
     let hosts = inventory.hosts.values().flat_map(|host| [&host.vars, &host.files]);
     let adjacent =
         playbook_vars.into_iter().flat_map(|vars| vars.groups.values().chain(vars.hosts.values()));
-    let variables = groups.chain(hosts).chain(adjacent).flat_map(|vars| vars.iter());
+    groups.chain(hosts).chain(adjacent).flat_map(|vars| vars.iter())
+}
+
+/// Returns the first result of `mistake_in` for these variables.
+pub fn first_mistake(
+    inventory: &Inventory,
+    playbook_vars: Option<&PlaybookVars>,
+) -> Option<Diagnostic> {
+    all_variables(inventory, playbook_vars).find_map(|(name, var)| mistake_in(name, var))
+}
+
+/// Returns the distinct `variable_warnings` for these variables.
+pub fn unknown_kind_warnings(
+    inventory: &Inventory,
+    playbook_vars: Option<&PlaybookVars>,
+) -> Vec<Diagnostic> {
+    let variables = all_variables(inventory, playbook_vars);
     let mut warnings: Vec<Diagnostic> = Vec::new();
     for warning in variables.flat_map(|(name, var)| variable_warnings(name, var)) {
         if warnings.iter().all(|earlier| earlier.summary != warning.summary) {
@@ -45,16 +64,48 @@ pub fn unknown_kind_warnings(
     warnings
 }
 
-/// Returns the warnings about one variable of an inventory.
+/// Returns the error for an inventory variable that is nearly a rule, or whose entry is nearly valid.
+pub fn mistake_in(name: &str, var: &Var) -> Option<Diagnostic> {
+    if name == PROTECT {
+        return unknown_kinds_in(var).find(|(_, is_typo)| *is_typo).map(|(error, _)| error);
+    }
+    let rule = intended_variable(name).filter(|known| RULES.contains(known))?;
+    Some(located_at(misspelt(name, rule), var))
+}
+
+/// Checks the name of a variable that is defined outside the inventory.
+///
+/// # Errors
+/// It is a rule, or nearly one. Commands that read no playbook could not honour it there.
+pub fn forbid_rule(name: &str, place: &SourceLocation) -> Result<()> {
+    let error = if RULES.contains(&name) {
+        Diagnostic::input(format!("`{name}` would have no effect here"))
+    } else {
+        let Some(rule) = intended_variable(name).filter(|it| RULES.contains(it)) else {
+            return Ok(());
+        };
+        misspelt(name, rule)
+    };
+    Err(Box::new(error.at(place).hint("set rules in the inventory, `group_vars` or `host_vars`")))
+}
+
+/// Calls `forbid_rule` for each of these variables.
+pub(crate) fn forbid_rules(vars: &playbook::Vars) -> Result<()> {
+    vars.iter().try_for_each(|(name, node)| forbid_rule(name, node.place()))
+}
+
+fn misspelt(name: &str, known: &str) -> Diagnostic {
+    Diagnostic::input(format!("`{name}` has no meaning to `engine`"))
+        .hint(format!("did you mean `{known}`?"))
+}
+
+/// Returns the warnings about one variable of an inventory, unless `mistake_in` reports it.
 pub fn variable_warnings(name: &str, var: &Var) -> Vec<Diagnostic> {
     if name == PROTECT {
-        return unknown_kinds_in(var);
+        return unknown_kinds_in(var).filter(|(_, is_typo)| !is_typo).map(|(it, _)| it).collect();
     }
-    let warning = |known| {
-        let warning = Diagnostic::input(format!("`{name}` has no meaning to `engine`"));
-        located_at(warning.hint(format!("did you mean `{known}`?")), var)
-    };
-    intended_variable(name).map(warning).into_iter().collect()
+    let known = intended_variable(name).filter(|known| !RULES.contains(known));
+    known.map(|known| located_at(misspelt(name, known), var)).into_iter().collect()
 }
 
 /// Returns the variable of ours that a name is nearly. Projects have their own, such as `engine_size` and
@@ -79,20 +130,21 @@ fn intended_variable(name: &str) -> Option<&'static str> {
     })
 }
 
-/// Returns a warning for each entry with an unknown kind in one value of `engine_protect`. An
-/// invalid value has none, because it is an error wherever the rules are read.
-pub(crate) fn unknown_kinds_in(var: &Var) -> Vec<Diagnostic> {
+/// Describes each entry with an unknown kind in one value of `engine_protect`, and says whether a known
+/// kind was probably meant. An invalid value has none, because it is an error wherever the rules are read.
+fn unknown_kinds_in(var: &Var) -> impl Iterator<Item = (Diagnostic, bool)> {
     let patterns = literal_value(var).and_then(|value| parse_protect_patterns(&value));
-    let warning = |pattern: &String| {
-        let hint = match correction(pattern) {
+    let describe = |pattern: String| {
+        let correction = correction(&pattern);
+        let hint = match &correction {
             Some(correction) => format!("did you mean `{correction}`?"),
             None => "write the kind as a plan shows it, such as `database` or `volume`".to_owned(),
         };
         let summary =
             format!("`{PROTECT}` has the entry `{pattern}`, whose kind no built-in module reports");
-        located_at(Diagnostic::input(summary).hint(hint), var)
+        (located_at(Diagnostic::input(summary).hint(hint), var), correction.is_some())
     };
-    patterns.iter().flatten().filter(|pattern| !has_known_kind(pattern)).map(warning).collect()
+    patterns.into_iter().flatten().filter(|pattern| !has_known_kind(pattern)).map(describe)
 }
 
 /// Returns true if a pattern may match a built-in or Kubernetes kind.

@@ -13,6 +13,7 @@ use protocol::value::{Map, Value};
 use std::collections::HashSet;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 
 /// The variables that a task on a host can use. It is cheap to clone and to pass to templates.
@@ -47,6 +48,8 @@ pub struct VariableSources {
     pub hidden: bool,
     /// The secrets used by templates in this scope, so that they can be redacted from messages.
     pub secrets: Arc<Mutex<HashSet<Value>>>,
+    /// True once a template in this scope has used the time or a random value.
+    pub has_volatile_use: Arc<AtomicBool>,
 }
 
 impl std::ops::Deref for HostScope {
@@ -72,6 +75,7 @@ impl HostScope {
             as_told: false,
             hidden: false,
             secrets: Arc::default(),
+            has_volatile_use: Arc::default(),
         }))
     }
 
@@ -512,6 +516,10 @@ impl Scope for VariableSources {
     /// Records a secret that a template has used, so that it can be redacted from messages.
     fn hear(&self, secret: &Value) {
         lock(&self.secrets).insert(secret.clone());
+    }
+
+    fn record_volatile_use(&self) {
+        self.has_volatile_use.store(true, std::sync::atomic::Ordering::Relaxed);
     }
 
     /// Returns what may have set an otherwise undefined variable, as a clause for messages.

@@ -453,7 +453,7 @@ fn junit_options(config: &Config) -> JunitOptions {
 }
 
 /// Returns the end-of-run notifications, if any are configured.
-fn configured_notifications(config: &Config) -> Option<Notifier> {
+pub(in crate::cli) fn configured_notifications(config: &Config) -> Option<Notifier> {
     let setting = |key: &str| {
         config
             .text(&format!("ENGINE_NOTIFY_{}", key.to_uppercase()), "notify", key)

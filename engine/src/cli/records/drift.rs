@@ -1,5 +1,6 @@
 //! `engine drift`: reports where hosts differ from their last applied state.
 
+use super::drift_alert;
 use super::options::{RecordOptions, new_reading_run};
 use crate::cli::exit::CommandResult;
 use crate::cli::plan::{run_exit_code, without_repeated_failures};
@@ -37,7 +38,8 @@ const MAX_NAMED_TASKS: usize = 5;
 /// Tasks that cannot be checked without their playbook are listed. To check them, run
 /// `engine plan`.
 ///
-/// Exits with code 2 if any resource has drifted, a handler is pending, or a run has left work.
+/// Exits with code 2 if any resource has drifted, a handler is pending, a run has left work, or a
+/// host other than the controller has no record. The `[notify]` settings apply.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Drift {
     /// Host pattern, such as `web` or `web:&production`
@@ -46,8 +48,8 @@ pub(in crate::cli) struct Drift {
     /// Check only resources declared by this project
     #[arg(long, value_name = "NAME")]
     project: Option<String>,
-    /// Ignore resources by kind and name, such as `file /etc/motd`; `*` and `?` are wildcards
-    /// (repeatable)
+    /// Ignore resources by kind and name, such as `file /etc/motd`, or `host NAME` for a host without
+    /// a record; `*` and `?` are wildcards (repeatable)
     #[arg(long, value_name = "KIND NAME")]
     ignore: Vec<ResourcePattern>,
     /// Read `--ignore` rules from a file, one per line; lines starting with `#` are comments
@@ -56,6 +58,9 @@ pub(in crate::cli) struct Drift {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
+    /// Notify only if the findings differ from those last sent under this name (used by `engine serve`)
+    #[arg(long, value_name = "NAME", hide = true)]
+    alert_name: Option<String>,
     #[command(flatten)]
     records: RecordOptions,
 }
@@ -114,7 +119,7 @@ impl Drift {
                 print(&changes);
                 print(&wrap::for_stdout(&format!(
                     "{}{}\n",
-                    self.format_unknown_hosts(unknown_hosts),
+                    self.format_unknown_hosts(unknown_hosts, &work_left),
                     format_summary(&plan, &unverified, &work_left, has_diff_lines),
                 )));
                 print(&format_work_left(&work_left, session.verbosity > 0));
@@ -126,11 +131,11 @@ impl Drift {
                     unchecked: &unverified.unchecked,
                     work_left: &work_left,
                 });
-                eprint(&self.format_unknown_hosts(unknown_hosts));
+                eprint(&self.format_unknown_hosts(unknown_hosts, &work_left));
             }
         }
         eprint(&progress.failure_report());
-        Ok(match run_exit_code(&run) {
+        let code = match run_exit_code(&run) {
             EXIT_DONE if plan.totals().has_work() => EXIT_PENDING,
             EXIT_DONE
                 if unknown_hosts
@@ -141,15 +146,18 @@ impl Drift {
             }
             EXIT_DONE if work_left.iter().any(|work| work.kind.is_pending()) => EXIT_PENDING,
             code => code,
-        })
+        };
+        drift_alert::send(&plan, &work_left, code, self.alert_name.as_deref());
+        Ok(code)
     }
 
     /// Returns a paragraph that names the hosts to which nothing was applied, or an empty string.
-    /// Warnings report other reasons.
-    fn format_unknown_hosts(&self, unknown: &[UnknownDrift]) -> String {
-        let hosts = unknown
-            .iter()
-            .filter(|unknown_host| unknown_host.why == UnknownDriftReason::NothingApplied);
+    /// Warnings and the work left report the others.
+    fn format_unknown_hosts(&self, unknown: &[UnknownDrift], work_left: &[WorkLeft]) -> String {
+        let is_work = |host: &str| work_left.iter().any(|work| work.host == host);
+        let hosts = unknown.iter().filter(|unknown_host| {
+            unknown_host.why == UnknownDriftReason::NothingApplied && !is_work(&unknown_host.host)
+        });
         let hosts: Vec<&str> = hosts.map(|unknown_host| unknown_host.host.as_str()).collect();
         let reason = self.project.as_ref().map_or("nothing was applied there".into(), |name| {
             format!("the project {name} was never applied there")

@@ -34,18 +34,16 @@ const KEYS: [(&str, ValueType); 12] = [
 ];
 
 impl Config {
-    /// Warns about misspelt settings of `engine`. Commands that depend on these settings must call this.
+    /// Checks the settings of `engine`. Commands that depend on these settings must call this.
     ///
     /// # Errors
-    /// One of them has an invalid value.
+    /// One of them is misspelt, misplaced or has an invalid value.
     pub(crate) fn check_engine_section(&self) -> Result<()> {
         let mut keys: Vec<_> = self.keys().collect();
         keys.sort_unstable();
-        keys.into_iter()
-            .filter_map(|(section, key)| misspelt_key(section, key))
-            .for_each(warn_once);
-        let variables = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-        variables.filter_map(|name| misspelt_variable(&name)).for_each(warn_once);
+        keys.into_iter().try_for_each(|(section, key)| check_key(section, key))?;
+        let mut variables = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+        variables.try_for_each(|name| check_variable(&name))?;
         for (key, value_type) in KEYS {
             let variable = variable_of(key);
             match value_type {
@@ -66,27 +64,35 @@ fn closest_key(name: &str) -> Option<&'static str> {
     closest_match(&name.to_lowercase(), KEYS.map(|(key, _)| key))
 }
 
-fn misspelt_key(section: &str, key: &str) -> Option<Diagnostic> {
-    let is_known = KEYS.iter().any(|(known, _)| *known == key);
-    let warning = Diagnostic::input(format!("`{key}` in `[{section}]` is ignored"));
-    if section == SECTION {
-        let warning = warning.note("there is no such setting");
-        (!is_known).then(|| match closest_key(key) {
-            Some(known) => warning.hint(format!("did you mean `{known}`?")),
-            None => warning,
-        })
-    } else {
-        // Other sections belong to plugins, whose options may have the same names.
-        let is_misplaced = section == "defaults" && is_known
-            || closest_match(&section.to_lowercase(), [SECTION]).is_some();
-        is_misplaced.then(|| warning.hint(format!("did you mean the section `[{SECTION}]`?")))
-    }
+/// Fails for a near miss of a setting, and warns about other keys that have no meaning.
+fn check_key(section: &str, key: &str) -> Result<()> {
+    let closest = closest_key(key);
+    let problem = Diagnostic::input(format!("`{key}` in `[{section}]` is not a setting"));
+    // Other sections belong to plugins, whose options may have the same names.
+    let is_misplaced = section == "defaults" && closest == Some(key)
+        || closest_match(&section.to_lowercase(), [SECTION]).is_some();
+    let hint = match closest {
+        Some(known) if section == SECTION && known == key => return Ok(()),
+        Some(known) if section == SECTION => format!("did you mean `{known}`?"),
+        Some(_) if is_misplaced => format!("did you mean the section `[{SECTION}]`?"),
+        None if is_misplaced => {
+            warn_once(problem);
+            return Ok(());
+        }
+        _ => return Ok(()),
+    };
+    Err(Box::new(problem.hint(hint)))
 }
 
-fn misspelt_variable(name: &str) -> Option<Diagnostic> {
-    let known = variable_of(closest_key(name.strip_prefix(VARIABLE_PREFIX)?)?);
-    let warning = || Diagnostic::input(format!("the environment variable `{name}` is ignored"));
-    (name != known).then(|| warning().hint(format!("did you mean `{known}`?")))
+fn check_variable(name: &str) -> Result<()> {
+    match name.strip_prefix(VARIABLE_PREFIX).and_then(closest_key).map(variable_of) {
+        Some(known) if known != name => {
+            let error =
+                Diagnostic::input(format!("the environment variable `{name}` is not a setting"));
+            Err(Box::new(error.hint(format!("did you mean `{known}`?"))))
+        }
+        _ => Ok(()),
+    }
 }
 
 #[cfg(test)]

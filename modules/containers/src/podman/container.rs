@@ -144,7 +144,7 @@ impl Arguments for Args {
 
 module! {
     name: "podman_container", collection: "containers.podman", aliases: [], effects: World,
-    traits: [controls_workloads],
+    traits: [checked_without = &["env"], controls_workloads],
     resources: |task| {
         task.resources(Kind::PodmanContainer, "{name}").recreated_if(task.flag("recreate"))
     },

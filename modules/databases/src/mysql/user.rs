@@ -77,7 +77,7 @@ arguments! {
 module! {
     name: "mysql_user", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
-    traits: [client_programs = &["mysql", "mariadb"]],
+    traits: [checked_without = &["password", "plugin_auth_string", "plugin_hash_string"], client_programs = &["mysql", "mariadb"]],
     resources: |task| task.resources(Kind::DatabaseUser, "{name}@{host=localhost}"),
     doc: "Manages MySQL and MariaDB accounts. The password, privileges, limits and TLS \
           requirements are compared with those on the server. The client receives statements on \

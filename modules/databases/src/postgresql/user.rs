@@ -56,7 +56,7 @@ arguments! {
 module! {
     name: "postgresql_user", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
-    traits: [client_programs = &["psql"]],
+    traits: [checked_without = &["password"], client_programs = &["psql"]],
     resources: |task| task.resources(Kind::DatabaseRole, "{name}"),
     doc: "Manages PostgreSQL roles. The password is compared with the stored hash and only set if \
           it differs, or if the login user may not read the hash. Neither the password nor the \

@@ -72,7 +72,7 @@ arguments_with_broker! {
 module! {
     name: "rabbitmq_user", collection: "community.rabbitmq", aliases: [], effects: World,
     values: Lines,
-    traits: [changes_omit_secrets],
+    traits: [checked_without = &["password"], changes_omit_secrets],
     resources: |task| task.resources(Kind::RabbitmqUser, "{user}"),
     doc: "Manages RabbitMQ users and their permissions. Passwords never appear on a command line.",
     examples: [

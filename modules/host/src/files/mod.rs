@@ -7,6 +7,7 @@ pub mod content;
 mod converge;
 pub mod edit;
 pub mod encoding;
+pub mod glob;
 pub(crate) mod metadata;
 mod perform;
 mod prediction;

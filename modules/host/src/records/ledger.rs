@@ -66,6 +66,7 @@ pub(crate) mod tracker;
 mod transfer;
 mod trees;
 pub mod undo;
+mod unfinished_tasks;
 pub(crate) mod verdict;
 mod version1;
 
@@ -98,3 +99,5 @@ pub use source::{InventoryId, Stage, TaskSource};
 pub use storage::{rename_project, task_owners};
 pub use summary::{DeploymentSummary, PartSummary};
 pub use tracker::{Declaration, TrackedTask, tracked_task};
+
+pub use unfinished_tasks::{Marker, Recovery, SkippedCommands, UnfinishedTask, accept_step};

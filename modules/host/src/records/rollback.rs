@@ -8,6 +8,7 @@
 
 mod abandoned;
 pub mod access;
+pub mod boot;
 mod evidence;
 mod firewalls;
 mod login;

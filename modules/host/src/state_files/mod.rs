@@ -8,4 +8,5 @@ pub mod leftovers;
 pub mod pending_handlers;
 pub mod private_directory;
 pub mod run_lock;
+pub mod sent_alerts;
 pub mod store;

@@ -15,6 +15,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+pub(crate) const FILE_NAME: &str = "handlers.json";
 /// Up to this size, the file is simply rewritten.
 const SMALL_FILE_BYTES: u64 = 4096;
 
@@ -28,7 +29,12 @@ enum Update {
 
 /// Returns the path of this user's file of pending handlers; `None` without a home.
 pub fn file_path() -> Option<PathBuf> {
-    store::state_file_path("handlers.json")
+    store::state_file_path(FILE_NAME)
+}
+
+/// Returns true if a damaged file was set aside, and the user has not accepted that.
+pub fn were_lost() -> bool {
+    !store::damaged_copies(FILE_NAME).is_empty()
 }
 
 /// Returns the handlers that earlier runs notified but did not run. An unreadable file yields none

@@ -140,6 +140,15 @@ pub(crate) fn rename_as_damaged(file: &Path, why: &str) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns the files to which `rename_as_damaged` has moved the state file `name`.
+pub(crate) fn damaged_copies(name: &str) -> Vec<PathBuf> {
+    let prefix = format!("{name}{DAMAGED_MARKER}");
+    let entries = state_file_path("").and_then(|state| fs::read_dir(state).ok());
+    let entries = entries.into_iter().flatten().flatten();
+    let copies = entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(&prefix));
+    copies.map(|entry| entry.path()).collect()
+}
+
 /// Edits a JSON state file atomically, under a lock, and syncs it to disk. The file is removed if
 /// the result `is_empty`; an unreadable one is first renamed as damaged.
 ///

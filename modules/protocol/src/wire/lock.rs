@@ -46,6 +46,9 @@ pub struct LockResponse {
     /// The pending handlers of earlier runs. The list is reliable only once the host is locked.
     #[serde(default)]
     pub pending_handlers: Vec<PendingHandler>,
+    /// True if the file of pending handlers was damaged, and the user has not accepted that.
+    #[serde(default)]
+    pub has_lost_handlers: bool,
     /// Notices for the user about the state stored on the host.
     #[serde(default)]
     pub notices: Vec<String>,

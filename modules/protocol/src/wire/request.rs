@@ -1,5 +1,6 @@
 //! The controller's request to run a module, or another operation on a host.
 
+use super::response::{Response, Status};
 use super::{Encoded, HandlerOwner, LiveOutput, Notifier, PendingHandler, bytes};
 use super::{Survey, WaveSettings};
 use crate::change::{Change, ResourcePattern};
@@ -87,6 +88,9 @@ pub struct Request {
     /// not journalled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<Box<JournalStep>>,
+    /// Set for a task with `creates` or `removes`, unless hosts keep no records of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attempt: Option<Box<GuardedAttempt>>,
     /// True if probes that an interrupted run had sent ahead must be repeated, because that run may
     /// have discarded their results.
     #[serde(default, skip_serializing_if = "Not::not")]
@@ -229,7 +233,8 @@ pub enum Operation {
     Inspect(Inspection),
     /// Reads or updates the ledger or the undo data.
     QueryLedger(LedgerQuery),
-    /// Only looks up or records the request's journal step, whose work happens elsewhere.
+    /// Only looks up or records the request's journal step, whose work happens elsewhere. The
+    /// arguments are recorded as its return values.
     JournalOnly,
     /// Introduces drift in the resources of a recorded task, to test whether the task repairs it. The
     /// request has the task's module and arguments.
@@ -400,6 +405,7 @@ impl Request {
             queue_position: None,
             targets: None,
             step: None,
+            attempt: None,
             are_probes_outdated: false,
         }
     }
@@ -471,11 +477,49 @@ pub struct JournalStep {
     pub id: String,
     /// True if it may have finished before its run was interrupted.
     pub resumes: bool,
+    /// True if the run resumes another one. Unlike `resumes`, it stays true once the two differ.
+    pub is_in_resumed_run: bool,
+    /// Set for a command that must not run twice. Identifies its task as written, whatever its
+    /// arguments and the operator's key.
+    pub command: Option<String>,
     /// If true, the request only checks whether the step has finished.
     pub is_lookup_only: bool,
     /// The key that encrypts the step's result if it is secret; otherwise empty.
     #[serde(with = "bytes")]
     pub key: Vec<u8>,
+}
+
+impl JournalStep {
+    /// Returns true if the step, with this response, may have changed what later steps find.
+    pub fn has_effects(&self, response: &Response) -> bool {
+        !response.changes.is_empty()
+            || self.command.is_some() && !matches!(response.status, Status::Skipped)
+    }
+}
+
+/// One attempt of a task with `creates` or `removes`. The host remembers it until it has succeeded.
+/// Hosts store this type, so its fields must remain readable.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GuardedAttempt {
+    /// The ID of the run.
+    pub run: String,
+    /// The project.
+    pub project: String,
+    /// The inventory host.
+    pub host: String,
+    /// The task's name.
+    pub task: String,
+    /// The digest of `creates` and `removes` as written, by which a later run finds the task.
+    pub definition: String,
+    /// The ID of its [`JournalStep`]; empty in a plan.
+    pub step: String,
+    /// True if `failed_when` decides whether it has succeeded.
+    pub awaits_verdict: bool,
+}
+
+/// Returns the part of a [`JournalStep`]'s ID that all attempts of the same call share.
+pub fn call_digest(step_id: &str) -> &str {
+    step_id.rsplit_once('-').map_or("", |(digest, _)| digest)
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use super::Encoded;
 use crate::change::{Change, ResourcePattern};
 use crate::outcome::Failure;
+use crate::outcome::FailureCause;
 use crate::value::Map;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -41,6 +42,9 @@ pub struct Response {
     /// Why no undo data was kept, although the request asked for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo_failure: Option<String>,
+    /// Why the handlers that the request notifies could not be stored as pending.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notification_failure: Option<String>,
     /// True if only the agent's memory has what the request has declared, so a reboot would lose it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unjournalled: bool,
@@ -59,6 +63,11 @@ pub struct Response {
 }
 
 impl Response {
+    /// Returns true if the request was not started, because the operator has to decide about it.
+    pub fn needs_decision(&self) -> bool {
+        matches!(&self.status, Status::Failed(failure) if failure.cause == Some(FailureCause::NeedsDecision))
+    }
+
     /// Returns the answer to a ledger query.
     ///
     /// # Errors

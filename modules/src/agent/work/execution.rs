@@ -99,6 +99,7 @@ fn module_run(request: &Request, timeout: Option<Duration>) -> ModuleRun {
         timeout,
         notifications: request.notifications.clone(),
         start_entry: None,
+        attempt: request.attempt.clone(),
         access_backup_id: request.lockout.access_backup_id.clone(),
         has_secrets: secrecy.has_secrets,
         redacted_text: secrecy.redacted_content.clone(),
@@ -151,9 +152,10 @@ pub(super) fn execute_request(
         Operation::InjectDrift { created } => {
             inject_drift::inject(find, &request, created, host).map(|()| Outcome::new())
         }
-        Operation::JournalOnly => Ok(Outcome::new()),
+        Operation::JournalOnly => Ok(Outcome { returns: args.clone(), ..Outcome::new() }),
         _ => host.run_with_review(module, |host| run_module(find, host, module, args)),
     };
+    host.finish_guarded_task(result.as_ref().err());
     // A check-mode task only compares, which any user may do.
     let result = match host.take_missing_privilege().filter(|_| {
         result.is_ok() && matches!(mode, Mode::Plan { .. }) && !planning.is_only_checked
@@ -190,6 +192,7 @@ pub(super) fn execute_request(
     }
     response.affects_access = host.finish_lockout_tracking();
     response.warnings = host.take_warnings();
+    response.notification_failure = host.take_notification_failure();
     let resources = host.take_declared_resources();
     let declaration = host
         .take_tracked()

@@ -45,6 +45,7 @@ pub(super) fn start(
         host.persist_before_first_change();
         job.start(host)
     });
+    response.notification_failure = host.take_notification_failure();
     match started {
         Ok(returns) => response.returns = returns,
         Err(ModuleError::Failed(failure)) => response.status = Status::Failed(*failure),

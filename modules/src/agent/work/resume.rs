@@ -1,6 +1,8 @@
 //! Journals each step, and reuses the results of an interrupted run.
 
+use super::execution::execute_request;
 use super::execution::execute_with_rollback_timer;
+use super::simulated;
 use super::{
     RunRecords, failure_response, only_reads, plan_conditional_task, run_if_targeted, run_module,
 };
@@ -9,6 +11,7 @@ use host::state::journal::JournalledResult;
 use host::{Host, ModuleRun};
 use protocol::change::{Action, Change};
 use protocol::outcome::Failure;
+use protocol::outcome::FailureCause;
 use protocol::wire::{InterruptedStepState, Operation, Request, Response, Status};
 use std::time::Duration;
 
@@ -68,8 +71,20 @@ pub(super) fn run_or_resume(
                 .for_each(|declaration| records.ledger.push(declaration.into_unchanged()));
             return Response { id, ..finished.response };
         }
-        None if step.is_lookup_only => return Response { id, ..Response::default() },
         _ => {}
+    }
+    // The interrupted run only started a job. If that is gone, it has not completed.
+    let is_lost_job =
+        matches!(request.operation, Operation::StartJob(_)) && interrupted_state.is_some();
+    if step.is_in_resumed_run
+        && !is_lost_job
+        && records.journal.has_completed(&step)
+        && !is_skipped_by_marker(find, host, &request, timeout)
+    {
+        return failure_response(id, completed_command_failure(), Vec::new());
+    }
+    if step.is_lookup_only && interrupted_state.is_none() {
+        return Response { id, ..Response::default() };
     }
     let is_read_only = only_reads(find, &request);
     // A change that was started before the interruption may be complete by now, but must still be
@@ -85,17 +100,15 @@ pub(super) fn run_or_resume(
     records.start_entry =
         if live && !is_read_only { records.journal.prepare_start_entry(&step) } else { None };
     let (response, resources) = execute_with_rollback_timer(find, host, request, timeout, records);
-    let is_first_completion = !earlier.is_some_and(|earlier| earlier.finished) && !is_read_only;
+    let diverges = !earlier.is_some_and(|earlier| earlier.finished) && step.has_effects(&response);
     // A step that failed because the agent is exiting is not finished.
     let was_interrupted =
         matches!(response.status, Status::Failed(_)) && host.children().is_shutting_down();
-    let is_refused = matches!(response.status, Status::Refused);
+    let is_refused = matches!(response.status, Status::Refused) || response.needs_decision();
     records.journal.mark_next_as_probe(is_probe);
     if live && !was_interrupted && !is_refused {
-        records.journal_error = records
-            .journal
-            .write(&step, &response, resources, had_begun, is_first_completion)
-            .err();
+        records.journal_error =
+            records.journal.write(&step, &response, resources, had_begun, diverges).err();
     }
     Response { interrupted_state: earlier, ..response }
 }
@@ -140,4 +153,27 @@ fn is_still_valid(
     let is_undone =
         |change: &Change| change.is_persistent() && needs_recheck(change) && !is_repeated(change);
     plan_result.is_err() || !changes.iter().any(is_undone)
+}
+
+fn completed_command_failure() -> Failure {
+    let message = "cannot resume: this command has completed, but its arguments, an earlier task or the \
+        operator's key differ now, or its output was not kept";
+    let hint = "resume with the same project, options and key; to continue after it, add \
+        `--start-at-task` with a later task; to repeat all commands, leave out `--resume`";
+    Failure::new(message).hint(hint).caused_by(FailureCause::NeedsDecision)
+}
+
+/// Returns true if `creates` or `removes` keeps a command from running anyway.
+fn is_skipped_by_marker(
+    find: ModuleLookup,
+    host: &mut Host,
+    request: &Request,
+    timeout: Option<Duration>,
+) -> bool {
+    if request.attempt.is_none() {
+        return false;
+    }
+    let (planned, _) =
+        execute_request(find, host, simulated(request), timeout, &mut RunRecords::default());
+    matches!(planned.status, Status::Skipped)
 }

@@ -2,12 +2,13 @@
 
 use contract::{arguments, module};
 use host::files::encoding;
+use host::files::glob::expand_glob;
+use host::ledger::{Marker, Recovery};
 use host::processes::environment::CivilTime;
 use host::processes::shell_words;
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, FailureCause, ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use protocol::wildcard;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -167,7 +168,19 @@ pub(crate) struct SkipReason {
 impl SkipConditions<'_> {
     /// Returns why `creates` or `removes` skips the command, or `None` if it has to run. Checks the
     /// files in plans too.
+    ///
+    /// # Errors
+    /// They would skip a command that has begun and has not succeeded.
     pub(crate) fn skip_reason(&self, host: &mut Host) -> Result<Option<SkipReason>, ModuleError> {
+        let reason = self.reason_in_files(host)?;
+        let resolve = |pattern| self.resolve(host, pattern);
+        let marker =
+            Marker { creates: self.creates.map(resolve), removes: self.removes.map(resolve) };
+        let is_done = host.is_guarded_task_done(marker, reason.is_some(), Recovery::Ask)?;
+        Ok(reason.filter(|_| is_done))
+    }
+
+    fn reason_in_files(&self, host: &mut Host) -> Result<Option<SkipReason>, ModuleError> {
         let auxiliary_verb = if host.is_live() { "Did" } else { "Would" };
         if let Some(creates) = self.creates
             && self.glob_matches_any(host, creates)?
@@ -203,58 +216,16 @@ impl SkipConditions<'_> {
         Ok(None)
     }
 
-    /// Returns true if any path matches the glob pattern, which may begin with `~` or be relative
-    /// to `chdir`.
     fn glob_matches_any(&self, host: &mut Host, pattern: &str) -> Result<bool, ModuleError> {
-        let mut path = host.expand_home(pattern);
-        if path.is_relative() {
-            let base = self
-                .chdir
-                .map(Path::to_path_buf)
-                .or_else(|| std::env::current_dir().ok())
-                .unwrap_or_else(|| "/".into());
-            path = base.join(path);
-        }
-        Ok(!expand_glob(host, &path)?.is_empty())
+        let pattern = self.resolve(host, pattern);
+        Ok(!expand_glob(host, &pattern)?.is_empty())
     }
-}
 
-/// Expands a glob pattern with `*`, `?` and `[…]` to the paths that exist.
-pub(crate) fn expand_glob(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, ModuleError> {
-    let has_wildcard = |name: &str| name.contains(['*', '?', '[']);
-    if !has_wildcard(&pattern.to_string_lossy()) {
-        return Ok(host
-            .files()
-            .stat(pattern)?
-            .map(|_| pattern.to_path_buf())
-            .into_iter()
-            .collect());
+    /// Makes a glob pattern absolute. It may begin with `~`, or be relative to `chdir`.
+    fn resolve(&self, host: &Host, pattern: &str) -> PathBuf {
+        let directory = std::env::current_dir().unwrap_or_else(|_| "/".into());
+        directory.join(self.chdir.unwrap_or(&directory)).join(host.expand_home(pattern))
     }
-    let mut found = vec![PathBuf::from("/")];
-    for part in pattern.components().skip(1) {
-        let name = part.as_os_str();
-        let part = name.to_string_lossy().into_owned();
-        let mut next = Vec::new();
-        for dir in found {
-            if has_wildcard(&part) {
-                let names = host.files().entry_names(&dir).ok().flatten().unwrap_or_default();
-                let include_hidden = part.starts_with('.');
-                let matches_part = |name: &str| {
-                    (include_hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
-                };
-                next.extend(
-                    names
-                        .iter()
-                        .filter(|name| matches_part(&name.to_string_lossy()))
-                        .map(|name| dir.join(name)),
-                );
-            } else if host.files().stat(&dir.join(name))?.is_some() {
-                next.push(dir.join(name));
-            }
-        }
-        found = next;
-    }
-    Ok(found)
 }
 
 /// Expands the environment variables `$NAME` and `${NAME}`; unset ones stay as written.

@@ -179,12 +179,35 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(run_unit(args, &name, &file, &written, unit.clone(), readiness.as_ref(), host)?)
     };
 
+    let unit = run.unwrap_or(unit);
+    declare_public_check(args, &name, &unit, is_started, host);
     Ok(Outcome::new()
         .with("name", name)
         .with("path", file.to_string_lossy().into_owned())
         .with("state", if is_started { "started" } else { "stopped" })
         .with("enabled", args.enabled)
-        .with("status", host.unit_status(&run.unwrap_or(unit))))
+        .with("status", host.unit_status(&unit)))
+}
+
+/// Lets `drift` check the unit's state without its text. A job that has ended, and a unit that a timer
+/// or socket activates, have less to check.
+fn declare_public_check(args: &Args, name: &str, unit: &Unit, is_started: bool, host: &mut Host) {
+    let state = match args.state() {
+        State::Stopped => Some("stopped"),
+        _ => (is_started && unit.is_running()).then_some("started"),
+    };
+    let mut check = Map::from_iter([("name".into(), name.into())]);
+    let scope = match args.scope.to_scope() {
+        Scope::System => "system",
+        Scope::User => "user",
+        Scope::Global => "global",
+    };
+    check.insert("scope".into(), scope.into());
+    check.extend(state.map(|state| ("state".into(), state.into())));
+    if unit.enabled() == Some(args.enabled) {
+        check.insert("enabled".into(), args.enabled.into());
+    }
+    host.declare_public_check("systemd", check);
 }
 
 /// A unit whose files are in place.

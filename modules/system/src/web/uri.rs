@@ -8,6 +8,7 @@ use host::clients::http;
 use host::clients::http::{RedirectPolicy, Request, Response, without_credentials};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, DesiredPath, FileKind};
+use host::ledger::{Marker, Recovery};
 use protocol::byte_text;
 use protocol::outcome::{Failure, FailureCause, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -117,21 +118,33 @@ contract::module! {
     examples: [r#"{"url": "http://127.0.0.1:1/", "creates": "/etc/passwd"}"#],
 }
 
-fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let started_at = Instant::now();
+/// Returns why `creates` or `removes` skips the request, if one does.
+fn skip_message(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     for (path, skip_if, reason) in
         [(&args.creates, true, "exists"), (&args.removes, false, "does not exist")]
     {
         if let Some(path) = path
             && host.files().stat_followed(path)?.is_some() == skip_if
         {
-            let skip_message = format!("skipped, since '{}' {reason}", path.display());
-            let mut outcome = Outcome::new()
-                .with("stdout_lines", Value::list([Value::str(&skip_message)]))
-                .with("stdout", skip_message);
-            outcome.skipped = true;
-            return Ok(outcome);
+            return Ok(Some(format!("skipped, since '{}' {reason}", path.display())));
         }
+    }
+    Ok(None)
+}
+
+fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    let started_at = Instant::now();
+    let message = skip_message(args, host)?;
+    let marker = Marker { creates: args.creates.clone(), removes: args.removes.clone() };
+    let only_reads = ["GET", "HEAD"].iter().any(|method| args.method.eq_ignore_ascii_case(method));
+    let recovery = if only_reads { Recovery::Finish } else { Recovery::Ask };
+    let is_done = host.is_guarded_task_done(marker, message.is_some(), recovery)?;
+    if let Some(message) = message.filter(|_| is_done) {
+        let mut outcome = Outcome::new()
+            .with("stdout_lines", Value::list([Value::str(&message)]))
+            .with("stdout", message);
+        outcome.skipped = true;
+        return Ok(outcome);
     }
     let mut http_request = build_request(args, host)?;
     if let Some(socket) = &args.unix_socket {

@@ -4,6 +4,7 @@
 mod crypt;
 
 use super::containers::random::PythonRandom;
+use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::template::values::call_arguments::{self, DataFilter};
 use crate::template::values::errors::template_error;
 use crate::template::values::frame::record_volatile_use;
@@ -22,19 +23,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("password_hash", |v, c| {
         return Err(template_error(format!("salt_size must be an integer, not {size}")));
     }
     let salt = c.text(1, "salt")?.filter(|s| !s.is_empty());
-    let is_random = salt.is_none();
     let salt = salt.map_or_else(|| scheme.random_salt(), Ok)?;
     let rounds = c.int(3, "rounds")?;
     let ident = c.text(4, "ident")?;
     let password = v.to_string();
-    let hash = hash_password(scheme, &password, &salt, rounds, ident.as_deref())?;
-    if is_random {
-        crate::salted_hashes::record(
-            &hash,
-            format!("{scheme:?} {rounds:?} {ident:?} {password:?}"),
-        );
-    }
-    Ok(hash.into())
+    Ok(hash_password(scheme, &password, &salt, rounds, ident.as_deref())?.into())
 })];
 
 /// A password hashing scheme.
@@ -82,6 +75,9 @@ impl Scheme {
     /// Generates a random salt.
     pub(crate) fn random_salt(self) -> Result<String, Error> {
         record_volatile_use("a random salt");
+        if are_volatile_values_constant() {
+            return Ok(".".repeat(self.salt_length()));
+        }
         let mut bytes = [0u8; 16];
         let read = std::fs::File::open("/dev/urandom")
             .and_then(|mut f| std::io::Read::read_exact(&mut f, &mut bytes));

@@ -3,6 +3,7 @@
 use super::{Lookup, LookupRequest};
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::filters::containers::subelements::subelements;
+use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::template::values::errors::{from_diagnostic, template_error};
 use crate::template::values::frame::record_volatile_use;
 use minijinja::Error;
@@ -64,7 +65,9 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
         }
         let random_number =
             std::collections::hash_map::RandomState::new().build_hasher().finish() as usize;
-        Ok(r.terms.get(random_number % r.terms.len().max(1)).cloned().into_iter().collect())
+        let index =
+            if are_volatile_values_constant() { 0 } else { random_number % r.terms.len().max(1) };
+        Ok(r.terms.get(index).cloned().into_iter().collect())
     }),
 ];
 

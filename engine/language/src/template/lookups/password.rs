@@ -3,6 +3,7 @@
 use super::{Lookup, LookupRequest};
 use crate::files::planned::{self, PathLookup};
 use crate::template::filters::passwords::{Scheme, generate_password, hash_password};
+use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::template::values::errors::template_error;
 use crate::template::values::taint;
 use minijinja::Error;
@@ -78,6 +79,14 @@ fn password(request: &LookupRequest<'_>, term: &str) -> Result<Value, Error> {
     }
     let existing = if is_persistent { read_password_file(&path)? } else { None };
     let is_complete = existing.as_ref().is_some_and(|k| scheme.is_none() || k.salt.is_some());
+    if are_volatile_values_constant() && !is_complete {
+        // Constants must not end up in a password file.
+        return if is_persistent {
+            Err(taint::unknown_error("a new password"))
+        } else {
+            Ok("".into())
+        };
+    }
     let is_plan = || {
         request.frame.is_prediction()
             || request.frame.lookup("ansible_check_mode").is_some_and(|v| v.is_true())

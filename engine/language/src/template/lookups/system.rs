@@ -5,6 +5,7 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::environment;
 use crate::files::planned;
 use crate::template::filters::text::patterns;
+use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::template::values::convert::to_data;
 use crate::template::values::errors::{self, from_diagnostic, template_error};
 use crate::template::values::frame::record_volatile_use;
@@ -124,12 +125,16 @@ fn run_shell_command(request: &LookupRequest<'_>, command: &str) -> Result<Strin
         {
             return Err(taint::unknown_error(&format!("{word}, which an earlier task changes")));
         }
-        if is_volatile(command) {
-            record_volatile_use(&format!(
-                "the output of `{}`",
-                candidate_names(command).next().unwrap_or_default()
-            ));
-        }
+    }
+    if is_volatile(command) {
+        record_volatile_use(&format!(
+            "the output of `{}`",
+            candidate_names(command).next().unwrap_or_default()
+        ));
+    }
+    if are_volatile_values_constant() {
+        let output = is_volatile(command).then(String::new);
+        return output.ok_or_else(|| taint::unknown_error("the output of a command"));
     }
     if let Some(directory) = directory {
         shell.current_dir(directory);

@@ -62,6 +62,7 @@ pub(crate) trait Engine: Send + Sync {
 /// What all frames of one rendering share.
 struct Rendering {
     engine: Arc<dyn Engine>,
+    root_scope: Arc<dyn Scope>,
     nested_frames: Mutex<Vec<Weak<Frame>>>,
 }
 
@@ -71,7 +72,11 @@ pub(crate) struct RootFrame(Arc<Frame>);
 
 impl RootFrame {
     pub(crate) fn new(scope: Arc<dyn Scope>, engine: Arc<dyn Engine>) -> RootFrame {
-        let rendering = Arc::new(Rendering { engine, nested_frames: Mutex::default() });
+        let rendering = Arc::new(Rendering {
+            engine,
+            root_scope: scope.clone(),
+            nested_frames: Mutex::default(),
+        });
         RootFrame(Frame::new(rendering, scope, None))
     }
 }
@@ -522,7 +527,10 @@ pub(crate) fn record_volatile_use(description: &str) {
     cache::mark_uncacheable();
     match Frame::current() {
         Some(frame) if frame.is_prediction() => taint::mark_unknown(description),
-        Some(frame) => _ = frame.earlier_tasks_finished(),
+        Some(frame) => {
+            frame.rendering.root_scope.record_volatile_use();
+            _ = frame.earlier_tasks_finished();
+        }
         None => {}
     }
 }

@@ -3,10 +3,12 @@
 use crate::apply::context::TaskContext;
 use crate::apply::context::duration::checked_duration;
 use crate::apply::module::check_mode::{applies_all_changes, runs_in_check_mode};
+use crate::apply::module::journal;
 use crate::apply::module::request::working_directory;
 use crate::apply::module::target::resolve_target;
 use crate::apply::module::{mark_changes_unknown, resumed_checks};
 use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
 use crate::vars::prediction::{Restriction, mark_result_as_predicted};
@@ -44,6 +46,15 @@ pub(crate) async fn raw(
     if runs_in_check_mode(ctx, scope)? {
         return Ok(ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) });
     }
+    let step = journal::build_step(ctx, scope, "raw", args)?;
+    if step.as_ref().is_some_and(|step| step.is_in_resumed_run) {
+        let target = resolve_target(ctx, scope)?;
+        if let Some(response) = journal::resumed_result(ctx, &target, step.as_deref()).await {
+            let changed = if response.needs_decision() { Changed::No } else { Changed::Yes };
+            let result = result_from_response(response, target.delegate);
+            return redactor.redact_result(Ok(ActionResult { changed, ..result }));
+        }
+    }
     if !ctx.task.is_declared_unchanging()
         && crate::apply::context::calls::conditional_task().is_none()
     {
@@ -68,6 +79,10 @@ pub(crate) async fn raw(
     }
     let target = resolve_target(ctx, scope)?;
     ctx.run.recheck_before_change(ctx.host, &target).await?;
+    // No agent is started for `raw`, because the host may be unable to run one.
+    if !ctx.run.remotes.agent_targets(&target.connection.host).is_empty() {
+        ctx.run.require_finished_commands(ctx.host, &target).await?;
+    }
     if let Some(refusal) = ctx.review_controller_change(scope, &change).await {
         return Ok(refusal);
     }
@@ -94,6 +109,9 @@ pub(crate) async fn raw(
     returns.insert("rc".into(), output.code.into());
     returns.insert("stdout".into(), protocol::byte_text::decode_lossless(&output.stdout).into());
     returns.insert("stderr".into(), output.stderr_text().into());
+    if output.success() {
+        journal::record_raw_step(ctx, &target, step, returns.clone()).await;
+    }
     let result = ActionResult {
         changed: Changed::Yes,
         changes: vec![change],

@@ -154,6 +154,7 @@ pub(crate) async fn reboot(
         return Ok(refusal);
     }
     resumed_checks::before_change(ctx).await?;
+    ctx.run.require_finished_commands(ctx.host, &target).await?;
     if let Some(message) = ctx.run.verify_login_before_disconnecting(&target).await {
         return Ok(failed(message, None));
     }
@@ -176,32 +177,10 @@ pub(crate) async fn reboot(
             Some(started),
         ));
     }
-    // The connection may drop before the response arrives. The boot ID shows whether the host has
-    // rebooted.
-    if let Ok(output) = ctx
-        .run
-        .remotes
-        .run_raw(&target.connection, target.user.as_ref(), &options.shell_command())
-        .await
-    {
-        if output.code == 127 && options.reboot_command.is_none() {
-            let message = format!(
-                "Unable to find command \"shutdown\" in search paths: {:?}",
-                options.search_paths
-            );
-            return Ok(failed(&message, Some(started)));
-        }
-        // The shutdown may end the command. `ssh` then exits with 255, but a message bus reports the
-        // signal: SIGHUP, SIGKILL or SIGTERM.
-        let was_cut_off = matches!(output.code, 129 | 137 | 143 | 255);
-        if !output.success() && !output.stderr_text().is_empty() && !was_cut_off {
-            let message = format!(
-                "Reboot command failed. Error was: '{}, {}'",
-                output.stdout_text().trim(),
-                output.stderr_text().trim()
-            );
-            return Ok(failed(&message, Some(started)));
-        }
+    let guard = ctx.run.arm_boot_guard(&target.connection.host, options.post_reboot_delay).await;
+    if let Err(message) = send_reboot_command(ctx, &target, &options).await {
+        ctx.run.disarm_boot_guard(ctx.host, guard).await?;
+        return Ok(failed(&message, Some(started)));
     }
     tokio::time::sleep(Duration::from_secs(options.post_reboot_delay)).await;
     ctx.run.remotes.reset(&target.connection).await;
@@ -222,8 +201,9 @@ pub(crate) async fn reboot(
             "Timed out waiting for last boot time check (timeout={})",
             options.reboot_timeout.as_secs()
         );
-        return Ok(failed(&message, Some(started)));
+        return Ok(ActionResult { hint: guard.timeout_hint(), ..failed(&message, Some(started)) });
     }
+    ctx.run.disarm_boot_guard(ctx.host, guard).await?;
     if !poll_until_success(ctx, &target, &poll_connection, &options, &options.test_command, |_| {
         true
     })
@@ -249,6 +229,37 @@ pub(crate) async fn reboot(
         delegate: target.delegate,
         ..ActionResult::ok(returns)
     })
+}
+
+/// Starts the reboot. Returns Ansible's message if the command has failed.
+async fn send_reboot_command(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    options: &RebootArgs,
+) -> std::result::Result<(), String> {
+    let (connection, user) = (&target.connection, target.user.as_ref());
+    // The connection may drop before the response arrives. The boot ID shows whether the host has
+    // rebooted.
+    let Ok(output) = ctx.run.remotes.run_raw(connection, user, &options.shell_command()).await
+    else {
+        return Ok(());
+    };
+    if output.code == 127 && options.reboot_command.is_none() {
+        let paths = &options.search_paths;
+        return Err(format!("Unable to find command \"shutdown\" in search paths: {paths:?}"));
+    }
+    // The shutdown may end the command. `ssh` then exits with 255, but a message bus reports the
+    // signal: SIGHUP, SIGKILL or SIGTERM.
+    let was_cut_off = matches!(output.code, 129 | 137 | 143 | 255);
+    let (stdout, stderr) = (output.stdout_text(), output.stderr_text());
+    if !output.success() && !stderr.is_empty() && !was_cut_off {
+        return Err(format!(
+            "Reboot command failed. Error was: '{}, {}'",
+            stdout.trim(),
+            stderr.trim()
+        ));
+    }
+    Ok(())
 }
 
 /// Reconnects and runs `command` until it succeeds with stdout that `is_expected` accepts. Returns

@@ -1,7 +1,7 @@
 //! Drift detection: each host compares itself with the state recorded in its ledgers. This changes
 //! nothing and needs no playbook.
 
-use super::record::{MachineRecord, RecordPart};
+use super::record::{MachineRecord, RecordPart, Relation};
 use super::work_left::{self, WorkKind, WorkLeft};
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
@@ -20,9 +20,12 @@ use serde::Serialize;
 use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 use std::sync::Arc;
+use transport::ConnectionKind;
 
 /// The change kind that represents a pending handler.
 pub(crate) const PENDING_HANDLER: &str = protocol::kind::Kind::Handler.name();
+
+const CHECK_ACCESS: &str = "check the accounts, keys and sudo rules";
 
 /// A host whose drift status is unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -118,7 +121,8 @@ impl Run {
                 drift.record.warn_about_unread_parts(&warnings);
                 self.warn_if_renamed(&drift.record);
             }
-            let work = self.find_work_left(&drifts, project, ignored);
+            let mut work = self.find_work_left(&drifts, project, ignored);
+            work.extend(self.find_unrecorded_hosts(&drifts, project, ignored));
             let checked_hosts: HashSet<&String> = hosts.iter().collect();
             let mut gaps = DriftCoverageGaps::default();
             results.retain(|(host, result)| {
@@ -153,6 +157,34 @@ impl Run {
             }
             warnings.emit(self);
             (gaps, work)
+        })
+    }
+
+    /// Says why a host may no longer have the end state of the project's run that `began` at this time.
+    /// Returns `None` if it still has it.
+    pub(crate) async fn change_since(
+        &self,
+        host: &str,
+        began: &str,
+    ) -> Result<Option<&'static str>> {
+        let HostDrift { record, reports, has_unread_ledger, .. } =
+            self.read_host_drift(host, self.options.project.as_deref()).await?;
+        let mut runs = record.generations();
+        runs.retain(|run| self.relation_to(&record, run) == Relation::Own);
+        // The plan may itself be an undo, and other runs may start in the same second.
+        let own = runs.iter().position(|run| run.began == began);
+        let is_later =
+            |position: usize| own.map_or(*runs[position].began >= *began, |own| position > own);
+        let later = || (0..runs.len()).filter(|position| is_later(*position)).map(|it| runs[it]);
+        Ok(if later().any(|run| run.is_undo || run.is_destroy) {
+            Some("has had an undo or a destroy since")
+        } else if later().any(|run| run.has_changed) {
+            Some("was changed by a later apply")
+        } else if has_unread_ledger {
+            Some("has records that cannot be read")
+        } else {
+            let has_drift = reports.iter().any(|report| !report.tasks.is_empty());
+            has_drift.then_some("differs from its recorded state, as `engine drift` shows")
         })
     }
 
@@ -193,6 +225,38 @@ impl Run {
         Ok(HostDrift { record, ..drift })
     }
 
+    /// Describes the hosts without a record, which may have been wiped. Most inventories have the
+    /// controller only as a delegate, so it needs none, unless a project's name matches nothing.
+    fn find_unrecorded_hosts(
+        &self,
+        drifts: &[&HostDrift],
+        project: Option<&str>,
+        ignored: &[ResourcePattern],
+    ) -> Vec<WorkLeft> {
+        let has_records = |drift: &HostDrift| drift.reports.iter().any(|it| it.has_records);
+        let is_unknown_project = project.is_some() && !drifts.iter().any(|it| has_records(it));
+        let is_exempt = |host: &str| {
+            let connection = self.connection_and_user(host);
+            let is_controller = connection.is_ok_and(|(it, _)| it.kind == ConnectionKind::Local);
+            is_controller && !is_unknown_project
+                || ignored.iter().any(|rule| matches_label(rule, &format!("host {host}")))
+        };
+        let message = match project {
+            Some(project) => {
+                format!("has no record of the project {project}, so nothing was checked")
+            }
+            None => "has no record of an apply, so nothing was checked".to_owned(),
+        };
+        let hint = "apply the playbook, or if the host is not managed, pass `--ignore 'host NAME'`";
+        let unrecorded = drifts.iter().filter(|it| !has_records(it) && !it.has_unread_ledger);
+        let hosts = unrecorded.map(|drift| &drift.record.host).filter(|host| !is_exempt(host));
+        let describe = |host: &String| WorkLeft {
+            hints: vec![hint.to_owned()],
+            ..WorkLeft::new(host, WorkKind::NoRecord, message.clone())
+        };
+        hosts.map(describe).collect()
+    }
+
     fn find_work_left(
         &self,
         drifts: &[&HostDrift],
@@ -231,19 +295,23 @@ impl Run {
             }
             work.extend(revocations.missed_by(record, &declared, self.inventory_id()));
             for gap in record.summaries().flat_map(|part| &part.gaps) {
-                let cause = if gap.run.is_some() {
-                    "a run could not be recorded"
+                let (cause, check) = if gap.is_in_handlers {
+                    let cause =
+                        "the record of pending handlers was damaged, so some may not have run";
+                    (cause, "restart the services that may have old settings")
+                } else if gap.run.is_some() {
+                    (
+                        "a run could not be recorded, so it is not known what it declared",
+                        CHECK_ACCESS,
+                    )
                 } else {
-                    "the ledger was damaged"
+                    ("the ledger was damaged, so it is not known what it declared", CHECK_ACCESS)
                 };
-                let message =
-                    format!("{cause}, so it is not known what it declared ({})", gap.path);
+                let message = format!("{cause} ({})", gap.path);
                 let owner = record.deployments(project).next().map(|used| &*used.owner.project);
                 let settle = self.settle_command(owner, &["record *".to_owned()]);
                 work.extend((!is_ignored(&gap.label())).then(|| WorkLeft {
-                    hints: vec![format!(
-                        "check the accounts, keys and sudo rules, then: `{settle} --keep`"
-                    )],
+                    hints: vec![format!("{check}, then: `{settle} --keep`")],
                     ..WorkLeft::new(&record.host, WorkKind::RecordGap, message)
                 }));
             }

@@ -19,7 +19,7 @@ const MAX_NAMED_RESOURCES: usize = 5;
 
 impl Run {
     /// Returns the `engine project settle` command that selects these resources, without its verdict.
-    pub(super) fn settle_command(&self, project: Option<&str>, labels: &[String]) -> String {
+    pub(crate) fn settle_command(&self, project: Option<&str>, labels: &[String]) -> String {
         let mut command = "engine project settle".to_owned();
         let mut add = |option: &str, value: &str| {
             command += &format!(" {option} {}", transport::quote(value));

@@ -75,7 +75,7 @@ fn grants_access(orphan: &Orphan) -> bool {
 impl Run {
     /// Returns true if a prune has kept resources that wait for the user's decision.
     pub fn has_undecided_resources(&self) -> bool {
-        self.pruning.has_undecided.load(Ordering::Relaxed)
+        self.pruning.has_undecided.load(Ordering::Relaxed) || self.remotes.has_lost_handlers()
     }
 
     /// Removes, or plans to remove, what this project no longer declares on the hosts of its

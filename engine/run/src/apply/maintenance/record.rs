@@ -210,20 +210,6 @@ impl Run {
         users
     }
 
-    /// Returns true if an undo or destroy of this project has followed the run that began at `began`.
-    pub(crate) async fn is_reverted_since(&self, host: &str, began: &str) -> bool {
-        // As for an unreachable host, nothing shows that the plan's result is gone.
-        let Ok(record) = self.read_record(host).await else { return false };
-        let mut runs = record.generations();
-        runs.retain(|run| self.relation_to(&record, run) == Relation::Own);
-        // The plan may itself be an undo, and an undo may start in the same second as the apply.
-        let own = (runs.iter().rposition(|run| run.began == began && !run.is_undo))
-            .or_else(|| runs.iter().rposition(|run| run.began == began));
-        runs.iter().enumerate().any(|(position, run)| {
-            (run.is_undo || run.is_destroy) && own.map_or(*run.began > *began, |own| position > own)
-        })
-    }
-
     /// Reads a user's part by becoming that user, or else over the login of a play.
     async fn read_part_of(
         &self,

@@ -46,6 +46,8 @@ pub enum WorkKind {
     Access,
     /// The ledger was damaged, or a run could not be recorded.
     RecordGap,
+    /// The host has no record, so nothing was checked.
+    NoRecord,
     /// Other hosts have a newer commit.
     OlderCommit,
     /// An undo has reverted an apply, which the playbook may still declare.

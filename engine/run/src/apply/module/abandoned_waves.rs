@@ -30,7 +30,7 @@ pub(super) async fn enter(
             return None;
         }
         let id = format!("abandoned-{}", step.id);
-        let step = Box::new(JournalStep { id, key: Vec::new(), ..step.clone() });
+        let step = Box::new(JournalStep { id, key: Vec::new(), command: None, ..step.clone() });
         journal.wave_marker =
             Some(WaveMarker { batch, target: target.clone(), step: step.clone() });
         Some(step)

@@ -1,21 +1,27 @@
 //! What the host records about a task: its entry in the run's journal, and its entry in the ledger.
 
+use super::arguments::{content, render_arguments};
 use super::environment::render_environment;
+use super::http;
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use data_encoding::HEXLOWER;
 use hmac::{Hmac, Mac};
 use language::diagnostic::{Diagnostic, Result};
+use language::template::with_constant_volatile_values;
 use protocol::ledger::TaskMetadata;
 use protocol::value::{Map, Value};
 use protocol::wire::{JobSettings, JournalStep, Mode, Operation, Permission, Request, Response};
 use serde::{Serialize, Serializer};
 use sha2::Sha256;
 use std::borrow::Cow;
+use std::sync::atomic::Ordering;
 
 /// The length of the digests that identify steps and tasks.
 const DIGEST_BYTES: usize = 16;
+/// The module under which journals have the start of an async job.
+const JOB_MODULE: &str = "async_wrapper";
 
 /// Builds the journal entry that identifies a module call for `--resume`, by a digest of the call
 /// and how often it has occurred. Returns `None` for calls that are not journalled.
@@ -41,14 +47,8 @@ pub(crate) fn build_step(
     let (environment, environment_secrets) = render_environment(ctx, scope)?;
     let is_secret =
         scope.hidden || !environment_secrets.is_empty() || args.values().any(Value::has_secret);
-    let digest_input = format!(
-        "{}\n{module}\n{}\n{environment:?}",
-        ctx.task_info.name,
-        Value::from(args.clone()).reveal_deep().to_json()
-    );
-    let unsalted = language::without_random_salts(&digest_input);
-    let is_secret = is_secret || unsalted.is_some();
-    let digest_input = unsalted.unwrap_or(digest_input);
+    let digest_input = describe_without_volatile_values(ctx, scope, module)
+        .unwrap_or_else(|| describe_call(&ctx.task_info.name, module, args, &environment));
     // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
     let user_key = if is_secret { host::load_or_create_key() } else { None };
     if is_secret && user_key.is_none() {
@@ -64,10 +64,13 @@ pub(crate) fn build_step(
         }
         return Err(Box::new(Diagnostic::input("its arguments have changed since it passed")));
     }
-    let (count, is_past_resume) = steps.with_host(ctx.host, |journal| {
+    let command = may_not_repeat(ctx, module, args)
+        .then(|| ctx.run.records.source.definition_digest(ctx.task));
+    let (count, may_replay) = steps.with_host(ctx.host, |journal| {
+        let may_replay = journal.may_replay(command.as_deref(), ctx.task_info.handler);
         let count = journal.occurrences.entry(hex_digest.clone()).or_default();
         *count += 1;
-        (*count, journal.is_past_resume_point)
+        (*count, may_replay)
     });
     let id = format!("{hex_digest}-{count}");
     let run = ctx.run.journal_run_id().to_owned();
@@ -81,10 +84,54 @@ pub(crate) fn build_step(
         project,
         host: ctx.host.to_owned(),
         id,
-        resumes: resumed.is_some() && !is_past_resume,
+        resumes: resumed.is_some() && may_replay,
+        is_in_resumed_run: resumed.is_some(),
+        command,
         is_lookup_only: false,
         key,
     })))
+}
+
+/// Returns the text whose digest identifies a call.
+fn describe_call(task: &str, module: &str, args: &Map, environment: &[(String, String)]) -> String {
+    let args = Value::from(args.clone()).reveal_deep().to_json();
+    format!("{task}\n{module}\n{args}\n{environment:?}")
+}
+
+/// Like `describe_call`, for a task that has used the time or a random value: renders it again with
+/// constants in their place. Returns `None` for other tasks, and if that rendering is incomplete.
+fn describe_without_volatile_values(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
+) -> Option<String> {
+    if !scope.has_volatile_use.load(Ordering::Relaxed) {
+        return None;
+    }
+    with_constant_volatile_values(|| {
+        let name = playbook::short_name(&ctx.task.action.module);
+        let mut args = render_arguments(ctx, scope).ok()?;
+        if content::may_send_content(name) {
+            let call = content::prepare(ctx, scope, name, args).ok()?;
+            let content::ModuleCall::Ready { args: prepared, .. } = call else { return None };
+            args = prepared;
+        }
+        let (environment, _) = render_environment(ctx, scope).ok()?;
+        let task = ctx.run.records.source.definition_digest(ctx.task);
+        let is_known = args.values().all(|value| value.first_unknown().is_none());
+        is_known.then(|| describe_call(&task, module, &args, &environment))
+    })
+}
+
+/// Returns true for a command, script or request that may do harm if it runs twice.
+fn may_not_repeat(ctx: &TaskContext<'_>, module: &str, args: &Map) -> bool {
+    let is_command =
+        |module: &str| module == "raw" || modules::registry::traits(module).only_runs_program;
+    let is_job = module == JOB_MODULE && is_command(playbook::short_name(&ctx.task.action.module));
+    (is_command(module) || is_job || http::is_write(module, args))
+        && !ctx.task.is_declared_unchanging()
+        // What cleans up after a failure must run again after the task has been retried.
+        && !ctx.run.progress.has_failed(ctx.host)
 }
 
 /// Like `build_step`, for the start of an async job. Journals store the digest, so these names must
@@ -102,22 +149,35 @@ pub(crate) fn build_job_step(
         ("module".into(), module.into()),
         ("args".into(), args.clone().into()),
     ]);
-    build_step(ctx, scope, "async_wrapper", &call)
+    build_step(ctx, scope, JOB_MODULE, &call)
 }
 
-/// Queries the host's journal for the result of a step that the interrupted run finished. Returns
-/// `None` if there is none. Changes nothing on the host.
+/// Queries the host's journal for the result of a step that the interrupted run finished, or for the
+/// refusal to repeat its command. Returns `None` if there is neither. Changes nothing on the host.
 pub(crate) async fn resumed_result(
     ctx: &TaskContext<'_>,
     target: &Target,
     step: Option<&JournalStep>,
 ) -> Option<Response> {
-    // The agent only looks the step up in its journal.
     let step =
-        Box::new(JournalStep { is_lookup_only: true, ..step.filter(|step| step.resumes)?.clone() });
+        step.filter(|step| step.resumes || step.is_in_resumed_run && step.command.is_some())?;
+    let step = Box::new(JournalStep { is_lookup_only: true, ..step.clone() });
+    let request = Request {
+        step: Some(step),
+        ..Request::new(
+            ctx.run.new_request_id(),
+            Operation::JournalOnly,
+            Mode::PLAN,
+            Permission::ReadOnly,
+        )
+    };
     // If the host is unreachable, the step itself reports that.
-    let response = send_step(ctx, target, step, Mode::PLAN, Permission::ReadOnly).await.ok()?;
-    response.interrupted_state.map(|_| response)
+    let (connection, user) = (&target.connection, target.user.as_ref());
+    let response = ctx.run.remotes.run_request(connection, user, request).await.ok()?;
+    if response.needs_decision() {
+        ctx.run.halt(ctx.host);
+    }
+    (response.interrupted_state.is_some() || response.needs_decision()).then_some(response)
 }
 
 /// Records a step that ran on the controller in the host's journal. Errors are ignored.
@@ -127,26 +187,49 @@ pub(crate) async fn record_controller_step(
     step: Option<Box<JournalStep>>,
 ) {
     let Some(step) = step else { return };
-    let step = Box::new(JournalStep { resumes: false, ..*step });
-    // A step missing from the journal is repeated when the run is resumed.
-    if let Ok(response) = send_step(ctx, target, step.clone(), Mode::Apply, Permission::Any).await {
-        ctx.run.records.journal.record_response(step, target, "", &response);
+    ctx.run.records.journal.record_divergence(&step);
+    send_step(ctx, target, step, Map::default()).await;
+}
+
+/// Records a `raw` command with its result. The host may be a device on which no agent can run, so
+/// the record waits until a module has shown that one can.
+pub(crate) async fn record_raw_step(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    step: Option<Box<JournalStep>>,
+    returns: Map,
+) {
+    let Some(step) = step else { return };
+    let journal = &ctx.run.records.journal;
+    journal.record_divergence(&step);
+    journal.with_host(ctx.host, |it| it.unsent_steps.push((target.clone(), step, returns)));
+    send_raw_steps(ctx).await;
+}
+
+/// Sends the records of `record_raw_step` to the machines that have an agent now.
+pub(crate) async fn send_raw_steps(ctx: &TaskContext<'_>) {
+    let has_agent = |target: &Target| {
+        let agents = ctx.run.remotes.agent_targets(&target.connection.host);
+        agents.iter().any(|(connection, _)| *connection == target.connection)
+    };
+    for (target, step, returns) in ctx.run.records.journal.take_unsent_steps(ctx.host, has_agent) {
+        send_step(ctx, &target, step, returns).await;
     }
 }
 
-/// Sends a journal step that has no module to run.
-async fn send_step(
-    ctx: &TaskContext<'_>,
-    target: &Target,
-    step: Box<JournalStep>,
-    mode: Mode,
-    permission: Permission,
-) -> Result<Response> {
+/// Records a finished step that has no module to run.
+async fn send_step(ctx: &TaskContext<'_>, target: &Target, step: Box<JournalStep>, returns: Map) {
+    let id = ctx.run.new_request_id();
     let request = Request {
-        step: Some(step),
-        ..Request::new(ctx.run.new_request_id(), Operation::JournalOnly, mode, permission)
+        step: Some(Box::new(JournalStep { resumes: false, is_in_resumed_run: false, ..*step })),
+        args: returns,
+        ..Request::new(id, Operation::JournalOnly, Mode::Apply, Permission::Any)
     };
-    ctx.run.remotes.run_request(&target.connection, target.user.as_ref(), request).await
+    let (connection, user) = (&target.connection, target.user.as_ref());
+    // A step missing from the journal is repeated when the run is resumed.
+    if let Err(error) = ctx.run.remotes.run_request(connection, user, request).await {
+        tracing::debug!(host = ctx.host, error = error.summary, "a step is not journalled");
+    }
 }
 
 /// Returns the HMAC-SHA256 of a string.

@@ -158,6 +158,9 @@ async fn send_call(
         call.record_baseline(watched_call, response).await;
     }
     call.record_attempt(&decisions, step, &result);
+    if result.as_ref().is_ok_and(|response| !matches!(response.status, Status::Refused)) {
+        Box::pin(journal::send_raw_steps(ctx)).await;
+    }
     Ok(call.record_response(&decisions, writes, result?).await)
 }
 

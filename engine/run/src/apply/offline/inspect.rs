@@ -301,7 +301,7 @@ pub(crate) async fn end_batch(run: &Arc<Run>, batch: &Arc<Batch>, steps: &[Arc<S
             let (task, reason) = match &step.kind {
                 StepKind::Task(task) => (task, "the host does not reach it"),
                 StepKind::Handler(task, _) => (task, "no task notifies it"),
-                StepKind::Flush(_) | StepKind::BlockEnd(_) => continue,
+                StepKind::Flush(_) | StepKind::BlockEnd(_) | StepKind::HandlerEnd(_) => continue,
             };
             if inspector.mark_reached(host, &step.path) {
                 let scope = step_scope(run, batch, step, host, &snapshot);

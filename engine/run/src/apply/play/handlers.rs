@@ -6,13 +6,36 @@ use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::progress::HostExit;
 use crate::apply::task;
+use crate::apply::task::own_tasks::{fail_host, recorded_task_info};
 use crate::graph::dag::{Edge, Hosts, Vertex};
 use crate::graph::scheduler::GraphEdit;
 use crate::graph::{Context, Step, StepKind};
 use language::locks::lock;
+use plan::event::{Status, TaskResult};
 use std::sync::Arc;
 
 impl Batch {
+    /// Fails the hosts with a handler that has not run, and that no later apply will find.
+    pub(crate) fn report_lost_handlers(&self, run: &Run) {
+        for ((host, name), reason) in std::mem::take(&mut *lock(&self.unstored_handlers)) {
+            if run.progress.is_pending(&host, &name) {
+                let message = format!(
+                    "the handler `{name}` has not run, and the next apply will not run it: {reason}"
+                );
+                let result = TaskResult {
+                    hint: Some("restart or reload the affected service yourself".into()),
+                    ..TaskResult::without_changes(Status::Failed, Some(message))
+                };
+                fail_host(
+                    run,
+                    recorded_task_info(&name, "handler", &self.instance.name, &name, false),
+                    &host,
+                    result,
+                );
+            }
+        }
+    }
+
     /// Returns the extension of the graph that runs the handlers on the hosts with notifications,
     /// or `None` if no host has any.
     pub(crate) async fn flush_handlers(
@@ -71,7 +94,21 @@ impl Batch {
                 })
             }
         };
-        let steps: Vec<Arc<Step>> = lock(&self.handlers).steps().map(in_flush_context).collect();
+        let mut steps = Vec::new();
+        for handler in lock(&self.handlers).steps().map(in_flush_context) {
+            steps.push(handler.clone());
+            if let (StepKind::Handler(_, number), true) = (&handler.kind, handler.is_include()) {
+                let (id, kind) = (run.compiler.allocate_id(), StepKind::HandlerEnd(*number));
+                let context = handler.outer.clone();
+                steps.push(Arc::new(Step {
+                    id,
+                    path: Arc::default(),
+                    kind,
+                    context,
+                    ..(*handler).clone()
+                }));
+            }
+        }
         insert_steps(run, self, vec![(steps, hosts.into())], all_hosts.clone())
     }
 }

@@ -7,7 +7,7 @@ use crate::apply::run::host_order::{NextTurn, Ticket};
 use crate::graph::dag::{Dag, Edge, Fragment, Hosts, OrderingRules, Strategy, Vertex};
 use crate::graph::dependencies::ExternalReads;
 use crate::graph::scheduler::GraphEdit;
-use crate::graph::{Step, StepKind, dag};
+use crate::graph::{Step, dag};
 use crate::vars::HostScope;
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
@@ -127,12 +127,11 @@ pub(crate) fn synchronization_rules<'a>(
         }
         is_enabled
     };
-    let external_reads = |step: &Step| match run.options.has_task_barriers
-        || run.options.disables_optimizations
-    {
-        true => ExternalReads { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
-        false => lock(&batch.dependency_index).external_reads(step, &batch.instance),
-    };
+    let external_reads =
+        |step: &Step| match run.options.has_task_barriers || run.options.disables_optimizations {
+            true => ExternalReads { others: !step.is_end(), files: false },
+            false => lock(&batch.dependency_index).external_reads(step, &batch.instance),
+        };
     let on_controller = may_run_on_controller(run, batch);
     let is_fatal = |step: &Step| {
         run.options.any_errors_fatal || step.context.innermost_keyword("any_errors_fatal").is_some()

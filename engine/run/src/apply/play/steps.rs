@@ -13,6 +13,7 @@ use crate::graph::dag::{Edge, Vertex};
 use crate::graph::scheduler::{GraphEdit, ReleaseHandle};
 use crate::graph::{SectionKind, Step, StepKind};
 use crate::vars::ExpectedEffects;
+use language::locks::lock;
 use language::locks::read;
 use plan::event::Status;
 use std::sync::Arc;
@@ -207,16 +208,24 @@ impl Batch {
                         // The run was stopped before the handler began, so it remains pending.
                         return;
                     };
-                    // With `force_handlers` or `always`, a handler can succeed on a failed host.
-                    let has_succeeded = status == Some(Status::Ok) && !step.is_include();
-                    for host in
-                        for_hosts.iter().filter(|h| has_succeeded || !run.progress.has_failed(h))
-                    {
-                        if status != Some(Status::Skipped) {
-                            self.record_handler_ran(run, host, *number);
-                        }
-                        self.clear_pending_handler(run, host, *number).await;
+                    if step.is_include() && status == Some(Status::Ok) {
+                        lock(&self.included_handlers)
+                            .insert((host.clone(), *number), for_hosts.to_vec());
+                    } else {
+                        self.finish_handler(run, for_hosts, *number, status).await;
                     }
+                }
+            }
+            StepKind::HandlerEnd(number) => {
+                slot.wait_for_earlier_steps().await;
+                let for_hosts = lock(&self.included_handlers).remove(&(host.clone(), *number));
+                let has_succeeded = self.runs_forced_handlers(run, host)
+                    || run.progress.is_active_in(host, &step.context.sections);
+                if let Some(for_hosts) =
+                    for_hosts.filter(|_| has_succeeded || !run.progress.has_failed(host))
+                {
+                    slot.wait_for_turn().await;
+                    self.finish_handler(run, &for_hosts, *number, Some(Status::Ok)).await;
                 }
             }
             StepKind::Task(task) => {
@@ -263,6 +272,24 @@ impl Batch {
                     may_start_early = false;
                 }
             }
+        }
+    }
+
+    /// Clears the notifications of a handler that has ended with this status, unless it has failed.
+    async fn finish_handler(
+        &self,
+        run: &Run,
+        hosts: &[Arc<str>],
+        number: usize,
+        status: Option<Status>,
+    ) {
+        // With `force_handlers` or `always`, a handler can succeed on a failed host.
+        let has_succeeded = status == Some(Status::Ok);
+        for host in hosts.iter().filter(|host| has_succeeded || !run.progress.has_failed(host)) {
+            if status != Some(Status::Skipped) {
+                self.record_handler_ran(run, host, number);
+            }
+            self.clear_pending_handler(run, host, number).await;
         }
     }
 

@@ -2,6 +2,7 @@
 //! have changed. The check uses a new connection, because an existing one survives such changes. It
 //! precedes whatever gives up that connection, which is needed to roll them back.
 
+mod boot;
 mod other_accounts;
 
 use super::Run;
@@ -44,6 +45,8 @@ type EarlyCheck = JoinHandle<Option<Diagnostic>>;
 pub(crate) struct AccessChanges {
     unchecked: Mutex<Vec<Login>>,
     early_checks: Mutex<Vec<EarlyCheck>>,
+    /// The logins whose backups are kept for a reboot.
+    kept_for_boot: Mutex<Vec<Login>>,
     /// The hosts on which a task had `ALLOW_LOCKOUT` set.
     lockout_allowed_hosts: Mutex<HashSet<String>>,
     /// The lockouts found so far. Held locked during a check, because a signal can start a second
@@ -166,6 +169,7 @@ impl Run {
             if logins.is_empty() {
                 return None;
             }
+            self.keep_backups_for_boot(&logins).await;
             let lockout = self.check_logins(host, &logins, true).await?;
             self.access_changes.lockouts.lock().await.push(lockout);
             Some("not run, because the host refused a new login after this run's changes")

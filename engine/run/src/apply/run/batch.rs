@@ -24,9 +24,12 @@ use includes::IncludeRequests;
 use language::locks::{lock, write};
 use plan::event::Notice;
 use protocol::value::Map;
+use std::collections::BTreeMap;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
+
+type IncludedHandlers = HashMap<(Arc<str>, usize), Vec<Arc<str>>>;
 
 /// A batch of hosts that run a play together.
 pub(crate) struct Batch {
@@ -46,6 +49,11 @@ pub(crate) struct Batch {
     pub(crate) group_wave: Option<GroupWave>,
     pub(crate) handlers: Mutex<HandlerTable>,
     pub(crate) inherited_handlers: Mutex<leftover_handlers::InheritedHandlers>,
+    /// By host and number, the handlers whose included tasks are running, with the hosts that they
+    /// run for.
+    pub(crate) included_handlers: Mutex<IncludedHandlers>,
+    /// By host and notified name, why a notification could not be stored.
+    pub(crate) unstored_handlers: Mutex<BTreeMap<(String, String), String>>,
     /// Locates the tasks that notify handlers.
     pub(crate) outline: Mutex<PlayOutline>,
     /// The files and roles that hosts have requested, by step. Kept until all hosts have reached

@@ -16,6 +16,7 @@ pub(crate) mod source;
 pub(crate) mod takeover;
 mod takeover_inputs;
 pub(crate) mod undo;
+pub(crate) mod unfinished_tasks;
 mod waits;
 
 use former_names::FormerNames;
@@ -50,6 +51,7 @@ pub(crate) struct RunRecords {
     pub(crate) former_names: FormerNames,
     /// Root's part of the record of each host that another may have been cloned from.
     pub(crate) originals: Mutex<HashMap<String, Arc<OnceCell<Option<PartSummary>>>>>,
+    pub(crate) guarded_tasks: unfinished_tasks::GuardedTasks,
     pub(crate) lacked_revocations: revocations::LackedRevocations,
     /// Where tasks have declared resources.
     pub(crate) ledger_usage: LedgerUsage,
@@ -73,6 +75,7 @@ impl RunRecords {
             original_inputs: OnceLock::new(),
             former_names: FormerNames::default(),
             originals: Mutex::default(),
+            guarded_tasks: Default::default(),
             lacked_revocations: Default::default(),
             ledger_usage: LedgerUsage::default(),
             partial_plays: PartialPlays::default(),

@@ -59,10 +59,11 @@ impl Run {
     }
 
     /// Returns true if the host was stopped because it deviated from the reviewed plan, broke a
-    /// rule or cannot safely be resumed.
+    /// rule or cannot safely continue.
     pub(crate) fn has_deviated(&self, host: &str) -> bool {
         self.rules.reviewed_plan.get().is_some_and(|guard| guard.has_stopped(host))
             || self.rules.has_refused(host)
+            || self.is_halted(host)
             || self.resumed_run().is_some() && self.replayed_checks.has_failed(host)
     }
 }

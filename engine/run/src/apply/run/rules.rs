@@ -1,10 +1,11 @@
 //! Enforces the restrictions of the inventory and of `--fail-on` during a run.
 
 use super::Run;
-use crate::rules::ineffective::unknown_kind_warnings;
+use crate::rules::ineffective::{self, first_mistake, unknown_kind_warnings};
 use crate::rules::{HostRules, REQUIRE_PLAN};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{lock, read};
+use language::source::SourceLocation;
 use plan::compare::Guard;
 use plan::rules::ChangeClass;
 use protocol::protection::Protection;
@@ -28,6 +29,8 @@ pub(crate) struct RunRules {
     is_plan_unreviewed: AtomicBool,
     /// The hosts on which a rule has refused something.
     refused_hosts: Mutex<HashSet<String>>,
+    /// The hosts that wait for a decision of the operator.
+    halted_hosts: Mutex<HashSet<String>>,
     /// The summaries of the warnings about `engine_protect` that have been reported.
     warnings: Mutex<HashSet<String>>,
 }
@@ -51,6 +54,15 @@ impl Run {
     pub fn restrict_to_unreviewed_plan(&self, plan: Arc<Guard>) {
         self.rules.is_plan_unreviewed.store(true, Ordering::Relaxed);
         self.restrict_to_plan(plan);
+    }
+
+    /// Makes the failure of a host's current task final, because the operator has to decide something.
+    pub(crate) fn halt(&self, host: &str) {
+        lock(&self.rules.halted_hosts).insert(host.to_owned());
+    }
+
+    pub(crate) fn is_halted(&self, host: &str) -> bool {
+        lock(&self.rules.halted_hosts).contains(host)
     }
 
     /// Makes hosts refuse removals and replacements if `classes` lists them.
@@ -89,8 +101,14 @@ impl Run {
     }
 
     /// Warns about each entry of `engine_protect` whose kind is unknown, once per run.
-    pub(crate) fn warn_about_unknown_kinds(&self) {
+    ///
+    /// # Errors
+    /// A rule or a kind is misspelt.
+    pub(crate) fn check_rule_variables(&self) -> Result<()> {
         let playbook_vars = read(&self.fleet.playbook_vars).clone();
+        if let Some(error) = first_mistake(&read(&self.fleet.inventory), Some(&playbook_vars)) {
+            return Err(Box::new(error));
+        }
         let warnings = unknown_kind_warnings(&read(&self.fleet.inventory), Some(&playbook_vars));
         for warning in warnings {
             let is_new = lock(&self.rules.warnings).insert(warning.summary.clone());
@@ -98,6 +116,12 @@ impl Run {
                 self.warn(warning);
             }
         }
+        Ok(())
+    }
+
+    /// Halts a host whose task defines a rule, which would have no effect.
+    pub(crate) fn forbid_rule(&self, host: &str, name: &str, place: &SourceLocation) -> Result<()> {
+        ineffective::forbid_rule(name, place).inspect_err(|_| self.halt(host))
     }
 
     /// Returns what a task of `host` must not destroy. A delegated task often acts on behalf of its

@@ -32,7 +32,7 @@ pub(crate) fn apply_failure(
     let affects_only_this_host = (outcome.status == Status::Unreachable
         || outcome.cannot_be_ignored)
         && ctx.bool_keyword("ignore_errors").unwrap_or(false);
-    let has_failed_check = run.replayed_checks.has_failed(ctx.host);
+    let has_failed_check = run.replayed_checks.has_failed(ctx.host) || run.is_halted(ctx.host);
     let fails_others =
         fails_all_hosts && (!has_deviated || has_failed_check) && !affects_only_this_host;
     if fails_others {

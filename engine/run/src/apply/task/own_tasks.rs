@@ -52,15 +52,22 @@ pub(crate) fn report_result(run: &Run, task: Arc<TaskInfo>, host: &str, result: 
     });
 }
 
+/// Reports a failed result, and removes its host from the play.
+pub(crate) fn fail_host(run: &Run, task: Arc<TaskInfo>, host: &str, result: TaskResult) {
+    statistics::count_result(run, host, &task.module, &result);
+    report_result(run, task, host, result);
+    if run.progress.exit_reason(host).is_none_or(|exit| exit == HostExit::Ended) {
+        run.progress.remove_from_play(host, HostExit::Failed);
+    }
+}
+
 /// Fails the members that were awaited together and did not become ready, and stops the run.
 pub(crate) fn report_unready(run: &Run, members: Vec<(String, String)>) {
     let name = "wait until the members are ready";
     let task = recorded_task_info(name, "systemd_unit", "waves", name, false);
     for (host, reason) in members {
         let result = TaskResult::without_changes(Status::Failed, Some(reason));
-        statistics::count_result(run, &host, &task.module, &result);
-        report_result(run, task.clone(), &host, result);
-        run.progress.remove_from_play(&host, HostExit::Failed);
+        fail_host(run, task.clone(), &host, result);
     }
     run.stop_after_failures();
 }

@@ -5,6 +5,8 @@ use super::{
     recursion_error, with_search_dir,
 };
 use crate::graph::{Cached, Context, Section, SectionKind, Step, StepKind};
+use crate::rules::ineffective::forbid_rule;
+use crate::rules::ineffective::forbid_rules;
 use crate::vars::{Fleet, HostScope, PlayInstance};
 use language::diagnostic::{Diagnostic, Result};
 use language::offline::{self, Cause, CauseKind};
@@ -110,6 +112,7 @@ impl<'a> PlayExpander<'a> {
         for (name, node) in &keywords.vars {
             self.compiler.loader.warn_if_reserved(name, node.place());
         }
+        forbid_rules(&keywords.vars)?;
         if !keywords.vars.is_empty() {
             context.vars.push(Arc::new(keywords.vars.clone()));
         }
@@ -271,6 +274,10 @@ impl<'a> PlayExpander<'a> {
         filter_by_tags: bool,
     ) -> Result<()> {
         let context = self.inherit(outer, &task.keywords)?;
+        task.registered_names().try_for_each(|name| forbid_rule(name, &task.place))?;
+        if playbook::short_name(&task.action.module) == "set_fact" {
+            forbid_rules(&task.action.args)?;
+        }
         language::locks::lock(&self.compiler.task_survey).add(task, &context, self.play);
         if playbook::substitute::content_of(task).is_some() {
             // Its tasks may have any tags.

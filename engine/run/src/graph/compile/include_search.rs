@@ -8,6 +8,7 @@ use playbook::walk::{self, Inclusion, argument};
 use playbook::{Item, Loader, Task, short_name};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// What has been found in included files and roles.
 pub(crate) struct IncludeSearch<'a> {
@@ -16,6 +17,7 @@ pub(crate) struct IncludeSearch<'a> {
     visited: HashSet<PathBuf>,
     /// The `tags` keywords.
     pub(crate) tags: Vec<Node>,
+    pub(crate) tasks: Vec<Arc<Task>>,
     pub(crate) has_roles: bool,
     /// True if a task may do something that no undo log covers.
     pub(super) has_unrecorded_task: bool,
@@ -29,6 +31,7 @@ impl<'a> IncludeSearch<'a> {
             loader,
             visited: HashSet::new(),
             tags: Vec::new(),
+            tasks: Vec::new(),
             has_roles: false,
             has_unrecorded_task: false,
             is_complete: true,
@@ -40,6 +43,7 @@ impl<'a> IncludeSearch<'a> {
             match item {
                 Item::Task(task) => {
                     self.tags.extend(task.keywords.tags.iter().cloned());
+                    self.tasks.push(task.clone());
                     self.has_unrecorded_task |= super::unrecorded_tasks::is_unrecorded(task);
                     self.search_task(task, context, play);
                 }

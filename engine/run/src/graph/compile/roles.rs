@@ -4,6 +4,7 @@ use super::{
     MAX_NESTING_DEPTH, PlayExpander, recursion_error, role_name_location, with_search_dir,
 };
 use crate::graph::Context;
+use crate::rules::ineffective::forbid_rules;
 use crate::vars::{RoleInstance, RoleRun};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::{read, write};
@@ -210,6 +211,9 @@ impl PlayExpander<'_> {
         tasks_from: &str,
         context: &Context,
     ) -> Result<()> {
+        for vars in [&*instance.defaults, &*instance.vars, &instance.params] {
+            forbid_rules(vars)?;
+        }
         let items = instance.role.tasks(tasks_from)?;
         self.expand_selected_items(
             &items,

@@ -6,8 +6,10 @@ use super::include_search::IncludeSearch;
 use crate::graph::Context;
 use crate::vars::PlayInstance;
 use language::diagnostic::Diagnostic;
+use language::diagnostic::Result;
 use language::locks::lock;
 use playbook::{Task, short_name};
+use protocol::arguments::is_single_typo;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -33,9 +35,12 @@ impl TagSurvey {
 impl Compiler {
     /// Returns a warning for each selected or skipped tag that no task has. Call it after every
     /// play has been compiled; later calls return nothing.
-    pub(crate) fn unknown_tag_warnings(&self) -> Vec<Diagnostic> {
+    ///
+    /// # Errors
+    /// A skipped tag is one typo away from an existing one.
+    pub(crate) fn check_tags(&self) -> Result<Vec<Diagnostic>> {
         let Some(TagSurvey { mut tags, includes }) = lock(&self.tag_survey).take() else {
-            return Vec::new();
+            return Ok(Vec::new());
         };
         let mut search = IncludeSearch::new(&self.loader);
         if self.selection.explicit_tags().any(|(_, tag)| !tags.contains(tag)) {
@@ -58,7 +63,13 @@ impl Compiler {
                 warning = warning
                     .note("some includes are only resolved during the run and were not searched");
             }
-            warning.suggest_similar(tag, tags.iter().map(String::as_str))
+            let warning = warning.suggest_similar(tag, tags.iter().map(String::as_str));
+            let is_near =
+                |other: &String| other.eq_ignore_ascii_case(tag) || is_single_typo(tag, other);
+            if self.selection.skip.iter().any(|it| it == tag) && tags.iter().any(is_near) {
+                return Err(Box::new(warning));
+            }
+            Ok(warning)
         });
         warnings.collect()
     }

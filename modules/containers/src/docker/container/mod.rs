@@ -409,7 +409,7 @@ const FIXED_OPTIONS: &[&str] = &[
 module! {
     name: "docker_container", collection: "community.docker", aliases: [], effects: World,
     traits: [
-        controls_workloads,
+        checked_without = &["env"], controls_workloads,
         prune_argument = Some(("state", "absent")),
         removal_argument = Some(("state", "absent")),
     ],

@@ -5,6 +5,7 @@ use super::encoding::digest;
 use super::model::Verdict;
 use super::model::{Ledger, Origin, TaskRecord, TaskStatus, is_adoptable};
 use super::scope::RunScope;
+use super::unfinished_tasks;
 use super::{gaps, storage};
 use crate::Host;
 use protocol::change::ResourcePattern;
@@ -44,13 +45,22 @@ impl Adoption {
             // A user without a ledger has nothing to adopt.
             storage::update(|ledger| self.adopt(host, ledger))?.unwrap_or_default()
         };
-        for gap in gaps::find().iter().filter(|_| self.settlement == Some(Verdict::Skipped)) {
+        if self.settlement != Some(Verdict::Skipped) {
+            return Ok(selected);
+        }
+        for gap in gaps::find() {
             let (key, label) = (digest(&gap.path), gap.label());
             if self.selects(&key, &label) {
                 self.reviewed.iter().try_for_each(|_| gap.accept())?;
                 selected.insert(key, label);
             }
         }
+        let mut tasks = unfinished_tasks::labels()?;
+        tasks.retain(|key, label| self.selects(key, label));
+        if self.reviewed.is_some() {
+            unfinished_tasks::forget(|key, _| tasks.contains_key(key))?;
+        }
+        selected.extend(tasks);
         Ok(selected)
     }
 

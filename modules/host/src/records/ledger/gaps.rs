@@ -4,6 +4,7 @@
 use super::encoding::digest;
 use super::run_numbers::microseconds;
 use crate::calls::io_error_message;
+use crate::state_files::pending_handlers;
 use crate::state_files::store::{self, DAMAGED_MARKER};
 use protocol::ledger::Run;
 use serde::{Deserialize, Serialize};
@@ -18,9 +19,11 @@ const FALLBACK_DIRECTORIES: [&str; 2] = ["/var/tmp", "/dev/shm"];
 /// A gap in one user's ledger.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RecordGap {
-    /// The damaged ledger, or the marker of an unrecorded run.
+    /// The damaged file, or the marker of an unrecorded run.
     pub path: String,
-    /// `None` for a damaged ledger.
+    /// True if the damaged file had the pending handlers.
+    pub is_in_handlers: bool,
+    /// `None` for a damaged file.
     pub run: Option<UnrecordedRun>,
 }
 
@@ -58,14 +61,14 @@ pub(super) fn mark_unrecorded(run: &Run) {
 
 /// Returns the gaps in this user's ledger.
 pub(super) fn find() -> Vec<RecordGap> {
-    let prefix = format!("{}{DAMAGED_MARKER}", super::model::FILE_NAME);
-    let entries = store::state_file_path("").and_then(|state| fs::read_dir(state).ok());
-    let damaged = entries
-        .into_iter()
-        .flatten()
-        .flatten()
-        .filter(|entry| entry.file_name().to_string_lossy().starts_with(&prefix))
-        .map(|entry| RecordGap { path: entry.path().display().to_string(), run: None });
+    let files = [(super::model::FILE_NAME, false), (pending_handlers::FILE_NAME, true)];
+    let damaged = files.into_iter().flat_map(|(name, is_in_handlers)| {
+        store::damaged_copies(name).into_iter().map(move |path| RecordGap {
+            path: path.display().to_string(),
+            is_in_handlers,
+            run: None,
+        })
+    });
     let unrecorded = marker_paths().into_iter().filter_map(|path| {
         let stat = path.symlink_metadata().ok()?;
         if !stat.is_file() || stat.uid() != rustix::process::geteuid().as_raw() {
@@ -76,7 +79,7 @@ pub(super) fn find() -> Vec<RecordGap> {
             ended: microseconds(stat.modified().ok()?),
             id_and_project: text.split_once('\n').map(|(id, project)| (id.into(), project.into())),
         };
-        Some(RecordGap { path: path.display().to_string(), run: Some(run) })
+        Some(RecordGap { path: path.display().to_string(), is_in_handlers: false, run: Some(run) })
     });
     damaged.chain(unrecorded).collect()
 }

@@ -50,7 +50,7 @@ impl Ledger {
             Some(PastRun {
                 run: past.run.clone(),
                 result: result.clone(),
-                commit: past.commit.clone().map(|commit| Commit { content: None, ..commit }),
+                commit: past.commit.clone().map(|commit| Commit::new(commit.id, commit.dirty)),
                 is_undo: past.is_undo,
                 is_destroy: past.is_destroy,
                 changes: past

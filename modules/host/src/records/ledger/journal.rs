@@ -263,6 +263,11 @@ impl RunJournals {
         })
     }
 
+    /// Returns true if running a step's command could repeat one that has completed.
+    pub fn has_completed(&mut self, step: &JournalStep) -> bool {
+        self.journal_for(step).is_some_and(|(_, log)| log.has_completed(step))
+    }
+
     /// Returns true if a step had started a change when its run was interrupted.
     pub fn was_interrupted_mid_change(&mut self, step: &JournalStep) -> bool {
         self.journal_for(step).is_some_and(|(_, log)| log.unfinished_steps.contains(&step.id))

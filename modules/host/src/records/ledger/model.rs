@@ -92,6 +92,16 @@ pub struct Commit {
     /// What identifies its changes after it was rewritten.
     #[serde(default, skip_serializing_if = "is_default")]
     pub content: Option<Box<CommitContent>>,
+    /// When it was committed, in seconds since 1970. A shallow clone has nothing else to compare.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub date: Option<i64>,
+}
+
+/// A module and its arguments.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct PublicCheck {
+    pub(super) module: String,
+    pub(super) args: serde_json::Value,
 }
 
 /// Identifies a commit's changes after a squash merge, a rebase or a new message.
@@ -350,6 +360,9 @@ pub(super) struct TaskRecord {
     /// `None` if they are secret or too large.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) args: Option<serde_json::Value>,
+    /// Without `args`: a call that has no secrets, and checks that the resource exists and runs.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) public_check: Option<Box<PublicCheck>>,
     #[serde(skip_serializing_if = "is_default")]
     pub(super) environment: Vec<(String, String)>,
     /// True if the task has `diff: false`.
@@ -516,7 +529,7 @@ impl Ledger {
 impl Commit {
     /// Describes a commit by its object name and the state of the work tree.
     pub fn new(id: String, dirty: Option<bool>) -> Commit {
-        Commit { id, dirty, content: None }
+        Commit { id, dirty, content: None, date: None }
     }
 }
 

@@ -50,6 +50,8 @@ pub enum Query {
     Adopt(Box<Adoption>),
     /// Returns the access that the project has revoked.
     Revoked(RunReport),
+    /// Returns the [`SkippedCommands`](super::SkippedCommands).
+    SkippedCommands,
 }
 
 /// A ledger's view of the current run.

@@ -5,6 +5,7 @@ use super::model::TaskRecord;
 use crate::services::systemd::readiness::reports_unready_service;
 use crate::traits::ModuleTraits;
 use crate::{Host, ModuleRun};
+use protocol::change::Action;
 use protocol::change::{Change, Field};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Map;
@@ -79,7 +80,18 @@ fn pending_changes(
     modules: ModuleRegistry<'_>,
     task: &TaskRecord,
 ) -> Option<Result<Vec<Change>, ModuleError>> {
-    Some(simulate(host, modules, task, &task.module, &task.arguments()?))
+    if let Some(args) = task.arguments() {
+        return Some(simulate(host, modules, task, &task.module, &args));
+    }
+    let check = task.public_check.as_ref()?;
+    let args = formats::exact_json::decode(&check.args);
+    // A failure, or any other difference, may be due to the arguments that were left out.
+    let mut changes = simulate(host, modules, task, &check.module, args.as_map()?).ok()?;
+    changes.retain_mut(|change| {
+        change.fields.retain(|field| matches!(&*field.name, "state" | "enabled"));
+        matches!(change.action, Action::Create | Action::Delete) || !change.fields.is_empty()
+    });
+    Some(Ok(changes))
 }
 
 /// Returns the digests of the current differences, for `TaskRecord::accepted_differences`.

@@ -22,8 +22,6 @@ pub struct RunReport {
     pub users: BTreeSet<String>,
     /// The names of the tasks that declared resources on another host.
     pub delegated_tasks: BTreeSet<String>,
-    /// The names of the plays that the host took part in.
-    pub plays: BTreeSet<String>,
     /// True if the host was reached over several connections, so that one user may have several
     /// agents.
     pub has_several_connections: bool,

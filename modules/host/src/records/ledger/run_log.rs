@@ -19,6 +19,7 @@ use super::scope::RunScope;
 use super::secret_names::TaskSecrets;
 use super::tracker::{Declaration, Finding, TrackedTask, tracked_task};
 use super::undo::{LedgerRun, PreparedUndoStep, StepAnswer, StepRequest, UndoHistory};
+use super::unfinished_tasks;
 use super::{conflicts, gaps, removal, run_numbers, storage, undo};
 use crate::state_files::{pending_handlers, store};
 use crate::{Host, ModuleRun};
@@ -27,8 +28,7 @@ use protocol::ledger::{Run, TaskOwner};
 use protocol::model::resource::ResourceId;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::wire::{
-    Encoded, HandlerOwner, Notifications, Notifier, Operation, PendingHandler, Request, Response,
-    Status,
+    Encoded, HandlerOwner, Notifications, Notifier, Operation, Request, Response, Status,
 };
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -143,6 +143,9 @@ impl RunLog {
             Query::Adopt(adoption) => Ok(with_answer(response, &adoption.run(host)?)),
             Query::Revoked(report) => {
                 Ok(with_answer(response, &storage::read_folded()?.revoked_access(&report)))
+            }
+            Query::SkippedCommands => {
+                Ok(with_answer(response, &unfinished_tasks::skipped_commands(host)?))
             }
             Query::Inspect(report) => {
                 Ok(with_answer(response, &self.inspect(host, modules, journals, &report)?))
@@ -413,27 +416,24 @@ impl RunLog {
             outcome: RunOutcome::of(&report),
             modules: Some(modules),
         };
-        let unreachable = storage::update_folded(|ledger| {
+        let recorded = storage::update_folded(|ledger| {
             log.jobs.record_other_runs(host, ledger);
             ledger.record_run(host, &ended);
-            unreachable_handlers(ledger, &report)
         });
-        if unreachable.is_err() && report.run.hosts.iter().any(|host_run| host_run.changed > 0) {
+        if recorded.is_err() && report.run.hosts.iter().any(|host_run| host_run.changed > 0) {
             gaps::mark_unrecorded(&report.run);
         }
-        let unreachable = unreachable?;
+        recorded?;
         log.jobs.delete_files();
-        let Some((file, unreachable)) =
-            pending_handlers::file_path().zip(unreachable.filter(|all| !all.is_empty()))
-        else {
-            return Ok(());
+        // A complete run has passed all tasks that the project still has.
+        let is_complete = |name: &str| {
+            report.run.hosts.iter().any(|host_run| host_run.complete && host_run.host == name)
         };
-        for PendingHandler { handler, play, .. } in &unreachable {
-            store::queue_notice(format!(
-                "the pending handler `{handler}` will not run: its play `{play}` no longer exists"
-            ));
-        }
-        pending_handlers::remove(&file, &unreachable)
+        unfinished_tasks::forget(|_, task| {
+            task.attempt.project == report.run.project && is_complete(&task.attempt.host)
+        })
+        .unwrap_or_else(store::queue_notice);
+        Ok(())
     }
 }
 
@@ -491,6 +491,8 @@ fn check_drift(
     scope: &DriftScope,
 ) -> Result<DriftReport, String> {
     let mut ledger = storage::read_copy()?;
+    // Handlers that cannot be read may be pending.
+    pending_handlers::file_path().map(|file| pending_handlers::read(&file)).transpose()?;
     ledger.track_returned_access(host);
     Ok(ledger.drift(host, modules, scope))
 }
@@ -515,6 +517,7 @@ fn finish_module_run(host: &mut Host, request: &Request, status: Status) -> Resp
         status,
         changes,
         affects_access: host.finish_lockout_tracking(),
+        notification_failure: host.take_notification_failure(),
         warnings: host.take_warnings(),
         ..Response::default()
     }
@@ -562,27 +565,6 @@ fn count_resources(deployment: &Deployment, scope: &RunScope) -> usize {
     present.sort_unstable();
     present.dedup();
     present.into_iter().map(|index| deployment.resources[index].resource_count()).sum()
-}
-
-/// Returns the project's pending handlers whose play no longer exists, so that no run would ever
-/// clear them.
-fn unreachable_handlers(ledger: &Ledger, report: &RunReport) -> Vec<PendingHandler> {
-    let Some(host_run) =
-        report.run.hosts.first().filter(|host_run| host_run.complete && !report.plays.is_empty())
-    else {
-        return Vec::new();
-    };
-    let is_own = |owner: &HandlerOwner| {
-        owner.project == report.run.project
-            && (owner.clone_id.is_none() || owner.clone_id == report.run.clone)
-            && report.scope.covers_inventory(&owner.inventory)
-    };
-    let handlers = ledger.pending_handlers().into_iter();
-    handlers
-        .filter(|handler| handler.owner.as_ref().is_some_and(is_own))
-        .map(|handler| handler.pending)
-        .filter(|pending| pending.host == host_run.host && !report.plays.contains(&pending.play))
-        .collect()
 }
 
 impl Ledger {

@@ -89,12 +89,13 @@ impl TaskSecrets {
 
     /// Returns true if a value is known to contain no secret.
     pub(super) fn is_public(&self, value: &Value) -> bool {
+        !self.is_no_log && self.texts.is_some() && self.are_absent_from(value)
+    }
+
+    /// Returns true if a value contains none of the listed secrets.
+    pub(super) fn are_absent_from(&self, value: &Value) -> bool {
         let text = caseless::fold(&value.to_string());
-        !self.is_no_log
-            && self
-                .texts
-                .as_ref()
-                .is_some_and(|texts| !texts.iter().any(|secret| text.contains(secret)))
+        !self.texts.iter().flatten().any(|secret| text.contains(secret))
     }
 
     /// Returns the components of a path from the first to the last that overlaps a secret.

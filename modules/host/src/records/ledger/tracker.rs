@@ -1,6 +1,7 @@
 //! Collects the resources that a task declares or changes, while its module runs.
 
 mod private_text;
+mod public_check;
 
 use super::encoding::{digest, file_stamp, size_and_mtime};
 use super::environment_values::{EnvironmentValues, is_credential_variable};
@@ -104,6 +105,9 @@ pub struct TrackedTask {
     is_query: bool,
     /// True if the task uses an external module that a drift check can run again.
     is_repeatable: bool,
+    has_environment: bool,
+    /// See [`Host::declare_public_check`].
+    public_call: Option<(&'static str, Map)>,
     findings: IndexMap<ResourceId, Finding>,
 }
 
@@ -200,6 +204,8 @@ pub fn tracked_task(
         traits,
         is_query: false,
         is_repeatable: false,
+        has_environment: !request.process.environment.is_empty(),
+        public_call: None,
         findings: IndexMap::new(),
     })
 }
@@ -288,6 +294,7 @@ impl TrackedTask {
         failed: bool,
     ) -> Option<Declaration> {
         let has_private_text = self.hide_private_text(host, args);
+        let public_check = self.public_check(args);
         let TrackedTask {
             mut declaration,
             mut environment_values,
@@ -357,6 +364,7 @@ impl TrackedTask {
         declaration.task.args = declaration
             .public_arguments(args, &environment_values, has_private_text)
             .and_then(|args| recorded_arguments(&declaration, args, &secrets));
+        declaration.task.public_check = public_check.filter(|_| declaration.task.args.is_none());
         declaration.task.has_unrecorded_source = traits.sets_whole_content
             && policy::bool_argument(args, "remote_src") == Some(true)
             && declaration.task.argument("src").is_none();

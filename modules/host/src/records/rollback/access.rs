@@ -319,7 +319,7 @@ impl Host {
 }
 
 /// Creates a rollback's directory and records the time of its latest change.
-fn mark_changed(directory: &Path) -> std::io::Result<()> {
+pub(super) fn mark_changed(directory: &Path) -> std::io::Result<()> {
     store::create_directory(directory)?;
     fs::write(directory.join(BOOT_ID_FILE), boot_id())?;
     fs::write(directory.join(LOCKOUT_BACKUP_MARKER), uptime_ticks().unwrap_or(u64::MAX).to_string())

@@ -94,7 +94,7 @@ const SSH_CLIENT_PATHS: [&str; 3] =
 const LOGIN_PACKAGES: [&str; 7] =
     ["dropbear", "openssh", "openssh-server", "opendoas", "sssd", "sudo", "sudo-ldap"];
 
-const NETWORK_UNITS: &[&str] = &[
+pub(super) const NETWORK_UNITS: &[&str] = &[
     "NetworkManager",
     "engine-firewall",
     "firewalld",
@@ -109,7 +109,8 @@ const NETWORK_UNITS: &[&str] = &[
     "wg-quick",
 ];
 
-const SSH_SERVER_UNITS: &[&str] = &["dropbear", "ssh", "ssh.socket", "sshd", "sshd.socket"];
+pub(super) const SSH_SERVER_UNITS: &[&str] =
+    &["dropbear", "ssh", "ssh.socket", "sshd", "sshd.socket"];
 
 /// Programs that can affect login access, each with the firewall that it changes, if any.
 const LOGIN_AFFECTING_PROGRAMS: [(&str, Option<Backend>); 23] = [

@@ -10,6 +10,7 @@ use host::Host;
 use host::clients::http::{Request, without_credentials};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, Creation, DesiredPath, Entry, FileKind, Mode};
+use host::ledger::{Marker, Recovery};
 use options::Options;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -82,8 +83,13 @@ contract::module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.desired_metadata().creation = Creation::Inherited;
     host.desired_metadata().is_tree = true;
+    let exists = match &args.creates {
+        Some(path) => host.files().stat_followed(path)?.is_some(),
+        None => false,
+    };
+    let marker = Marker { creates: args.creates.clone(), removes: None };
     if let Some(path) = &args.creates
-        && host.files().stat_followed(path)?.is_some()
+        && host.is_guarded_task_done(marker, exists, Recovery::Finish)?
     {
         let mut outcome =
             Outcome::new().with("msg", format!("skipped, since {} exists", path.display()));

@@ -2,6 +2,7 @@
 //! Nishimura 1998).
 
 use super::lists;
+use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::template::values::call_arguments::{Call, ValueFilter};
 use crate::template::values::containers::list;
 use crate::template::values::errors::template_error;
@@ -68,6 +69,9 @@ impl PythonRandom {
     /// Creates a generator seeded from the random keys of the standard library's hasher.
     pub(crate) fn unseeded() -> PythonRandom {
         record_volatile_use("a random value");
+        if are_volatile_values_constant() {
+            return PythonRandom::from_key(&[0]);
+        }
         use std::hash::{BuildHasher, Hasher};
         let word = || std::collections::hash_map::RandomState::new().build_hasher().finish() as u32;
         PythonRandom::from_key(&std::array::from_fn::<u32, 8, _>(|_| word()))

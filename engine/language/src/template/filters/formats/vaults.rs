@@ -3,6 +3,7 @@
 
 use crate::source::SourceLocation;
 use crate::template::scope::omit::without_omitted;
+use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::convert::{to_data, to_plain_data};
 use crate::template::values::errors::template_error;
@@ -118,6 +119,7 @@ fn vault_filter(value: &Value, call: &Call) -> Result<Value, Error> {
     if salt.is_none() {
         record_volatile_use("a random salt");
     }
+    let salt = salt.or_else(|| are_volatile_values_constant().then(|| "constant".to_owned()));
     let encrypted = vault::encrypt_with(
         &byte_text::to_raw_bytes(plaintext),
         &secret,

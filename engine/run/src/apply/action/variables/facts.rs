@@ -100,6 +100,7 @@ fn render_variable_names(
             })));
         }
         ctx.run.compiler.loader.warn_if_reserved(&name.to_string(), location);
+        ctx.run.forbid_rule(ctx.host, &name.to_string(), location)?;
         if name.as_str().is_some_and(|name| name.starts_with("_ansible_")) {
             let warning = format!(
                 "`{name}` begins with `_ansible_`, which is reserved for internal use only. Ansible refuses it"

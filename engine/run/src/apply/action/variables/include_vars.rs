@@ -76,6 +76,7 @@ pub(crate) fn include_vars(
     };
     for (name, node) in &included {
         ctx.run.compiler.loader.warn_if_reserved(name, node.place());
+        ctx.run.forbid_rule(ctx.host, name, node.place())?;
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     if let Some(namespace) = text("name")

@@ -50,6 +50,8 @@ fn template_scope(
     );
     let now = std::time::SystemTime::now()
         .duration_since(std::time::UNIX_EPOCH)
+        .ok()
+        .filter(|_| !language::template::are_volatile_values_constant())
         .map_or(0, |d| d.as_secs());
     let now =
         if ctx.run.mode.predicts_apply() { Value::unknown("the current time") } else { now.into() };
@@ -83,6 +85,9 @@ pub(crate) fn render_template_file(
 ) -> Result<(Value, Option<Text>)> {
     let text = ctx.run.templates.vault().read_source(path)?;
     let scope = template_scope(ctx, scope, source, path, args)?;
+    if text.text().contains("template_run_date") {
+        scope.record_volatile_use();
+    }
     let options = take_template_options(ctx, args)?;
     let rendered = ctx.run.templates.render_file(&text, &options, &scope.template_scope())?;
     if !scope.hidden && rendered.has_secret() {

@@ -8,9 +8,13 @@ use crate::apply::module::python_choice::python_candidates;
 use crate::apply::module::throttle::throttle_limit;
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::records::ledger::stable_task_id;
+use crate::apply::run::records::unfinished_tasks::{
+    MARKER_ARGUMENTS, awaits_verdict, marker_digest,
+};
 use host::ledger::Precondition;
 use language::diagnostic::Result;
 use protocol::value::Map;
+use protocol::wire::GuardedAttempt;
 use protocol::wire::{
     Encoded, JournalStep, LockoutProtection, Mode, Notifications, Operation, Permission,
     ProcessSettings, Recording, Request, Secrecy, Secrets,
@@ -69,6 +73,7 @@ impl ModuleCall<'_> {
         // A host that has left the play gets its handlers only to reload what still runs there.
         let needs_running_service = ctx.batch.is_for_former_host()
             && (traits.manages_service || traits.controls_systemd_units);
+        let attempt = self.guarded_attempt(&args, step.as_deref());
         let args = args.into_iter().map(|(name, value)| (name, value.reveal_deep())).collect();
         let permission = if is_live { Permission::Any } else { Permission::ReadOnly };
         let mut request = Box::new(Request {
@@ -109,6 +114,7 @@ impl ModuleCall<'_> {
                 && !ctx.run.observer.needs_return_values(),
             targets,
             step,
+            attempt,
             operation: self.job.cloned().map_or(Operation::RunModule, Operation::StartJob),
             ..Request::for_module(ctx.run.new_request_id(), module, args, mode, permission)
         });
@@ -119,6 +125,29 @@ impl ModuleCall<'_> {
             self.keep_undo_data(machine, &mut request)?;
         }
         Ok(request)
+    }
+
+    /// Describes a call with `creates` or `removes`, unless its host will not learn how it ends.
+    fn guarded_attempt(
+        &self,
+        args: &Map,
+        step: Option<&JournalStep>,
+    ) -> Option<Box<GuardedAttempt>> {
+        let ctx = self.ctx;
+        if !MARKER_ARGUMENTS.iter().any(|name| args.contains_key(*name))
+            || self.job.is_some_and(|job| !job.is_awaited)
+        {
+            return None;
+        }
+        Some(Box::new(GuardedAttempt {
+            project: ctx.run.options.project.clone()?,
+            run: ctx.run.records.started.id().to_owned(),
+            host: ctx.host.to_owned(),
+            task: protocol::url_passwords::redact(&ctx.task_info.name).into_owned(),
+            definition: marker_digest(ctx.task).unwrap_or_default(),
+            step: step.map(|step| step.id.clone()).unwrap_or_default(),
+            awaits_verdict: awaits_verdict(ctx.task),
+        }))
     }
 
     fn task_id(&self) -> String {

@@ -104,6 +104,13 @@ impl ModuleCall<'_> {
             calls::mark_as_writing();
         }
         rules::record_protection_refusal(ctx, &response);
+        if response.needs_decision() {
+            ctx.run.halt(ctx.host);
+        }
+        if let Some(reason) = response.notification_failure.take() {
+            let handlers = ctx.handlers_to_record(scope, true).into_iter();
+            ctx.batch.record_unstored_handlers(ctx.host, handlers.map(|it| it.handler), &reason);
+        }
         if decisions.mode.is_live() {
             ctx.run.check_checkout_early(ctx.host).await;
         } else {

@@ -80,6 +80,18 @@ pub(crate) fn too_early_error() -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::Unknown, "earlier tasks have not finished"))
 }
 
+/// Applies what the host's records say about a request. It may start the agent.
+async fn guard_request(
+    ctx: &TaskContext<'_>,
+    target: &Target,
+    request: &mut Request,
+) -> Result<()> {
+    if !modules::registry::is_read_only(&request.module) {
+        ctx.run.require_finished_commands(ctx.host, target).await?;
+    }
+    ctx.run.guard_revocations(target, request).await
+}
+
 /// Sends the request as soon as allowed, and accepts the response once all earlier steps have
 /// finished.
 async fn send_in_order(
@@ -93,7 +105,7 @@ async fn send_in_order(
             return Err(too_early_error());
         }
         let _permit = ctx.slot.acquire_fork_permit(&ctx.run.limits.forks).await;
-        ctx.run.guard_revocations(target, &mut request).await?;
+        guard_request(ctx, target, &mut request).await?;
         return Box::pin(revert_after::run(ctx, target, *request, &guard)).await;
     }
     // Its refusal is final, unlike that of a request that was only sent too early.
@@ -109,7 +121,7 @@ async fn send_in_order(
     if !ctx.may_send(scope) {
         return Err(too_early_error());
     }
-    let guarded = ctx.run.guard_revocations(target, &mut request).await;
+    let guarded = guard_request(ctx, target, &mut request).await;
     // Decide this before calling `may_send`, which accounts for every earlier change once the turn
     // is open.
     let is_probe = request.is_live() && ctx.may_only_probe();

@@ -33,6 +33,17 @@ impl Batch {
             && run.progress.exit_reason(host) == Some(HostExit::Failed)
     }
 
+    /// Records that a host could not store these notifications, so that only this run knows them.
+    pub(crate) fn record_unstored_handlers(
+        &self,
+        host: &str,
+        names: impl Iterator<Item = String>,
+        reason: &str,
+    ) {
+        let entries = names.map(|name| ((host.to_owned(), name), reason.to_owned()));
+        lock(&self.unstored_handlers).extend(entries);
+    }
+
     /// Removes a handler that has run from the host's record of pending handlers. A resumed run
     /// does this only once the host is past the replayed steps: until then the handler's result is
     /// merely replayed, and the interrupted run may have notified it again afterwards.

@@ -4,6 +4,8 @@ use super::prompts::resolve_vars_prompt;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{PlayOccurrence, Run};
 use crate::graph::check::has_template;
+use crate::rules::ineffective::forbid_rule;
+use crate::rules::ineffective::forbid_rules;
 use crate::vars::{HostScope, PlayInstance, UncertainNames};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::planned;
@@ -27,6 +29,8 @@ pub(crate) fn instantiate_play(
 ) -> Result<Arc<PlayInstance>> {
     let (prompted, rendered) = resolve_vars_prompt(run, occurrence, &vars)?;
     let vars = vars.into_iter().chain(rendered).collect();
+    forbid_rules(&vars)?;
+    prompted.keys().try_for_each(|name| forbid_rule(&name.to_string(), &occurrence.play.place))?;
     // Hosts that failed in an earlier batch or play are excluded. A host ended by `meta` is listed
     // again in the next batch.
     let departed = all_hosts
@@ -138,6 +142,7 @@ pub(crate) fn load_vars_files(
         };
         vars.extend(run.compiler.loader.load_variables(&path).map_err(|e| e.at(node.place()))?);
     }
+    forbid_rules(&vars)?;
     if !vars.is_empty() {
         let mut files = write(&play.files);
         files.insert(host.unwrap_or_default().to_string(), vars);

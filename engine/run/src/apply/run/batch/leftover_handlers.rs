@@ -39,7 +39,7 @@ enum Decision {
     /// Leave it for another run, for this reason.
     Keep(&'static str),
     /// The handler no longer exists.
-    Discard,
+    Missing,
 }
 
 impl Batch {
@@ -182,7 +182,7 @@ impl Batch {
             return finally(if is_include_skipped || omits_tasks(run) {
                 Decision::Keep("this run has not loaded such a handler")
             } else {
-                Decision::Discard
+                Decision::Missing
             });
         }
         let is_end_of_play =
@@ -206,14 +206,7 @@ impl Batch {
             Decision::Keep(reason) => {
                 run.warn(warning(&format!("stays pending: {reason}")).hint(hint));
             }
-            Decision::Discard => {
-                // The end of the batch clears it.
-                run.remotes.take_over_handler(&pending);
-                run.warn(
-                    warning("was left pending by an earlier run, but no longer exists")
-                        .hint("restart or reload the affected service yourself"),
-                );
-            }
+            Decision::Missing => run.report_stranded_handler(&leftover, "it no longer exists"),
             Decision::Notify => {
                 run.remotes.take_over_handler(&pending);
                 if run.resumed_run() != Some(pending.run.as_str()) {

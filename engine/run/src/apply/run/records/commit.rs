@@ -21,8 +21,17 @@ pub struct CommitLookup {
     status: Mutex<Option<JoinHandle<Option<Status>>>>,
     commit: OnceLock<Option<Commit>>,
     content: Arc<OnceLock<Option<Box<CommitContent>>>>,
-    /// The results of `lacks`, by commit ID.
-    lacked: Mutex<HashMap<String, bool>>,
+    date: Arc<OnceLock<Option<i64>>>,
+    /// By the commit's ID and date.
+    presences: Mutex<HashMap<(String, Option<i64>), Presence>>,
+}
+
+/// Whether a checkout has the changes of a commit.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Presence {
+    Included,
+    Lacking,
+    Unknown,
 }
 
 struct Status {
@@ -49,16 +58,38 @@ impl CommitLookup {
         }
     }
 
-    /// Returns true if the checkout is known to lack this commit's changes. A shallow clone cannot tell.
+    /// Returns true if the checkout is known to lack this commit's changes.
     pub(crate) fn lacks(&self, commit: &Commit) -> bool {
+        self.presence(commit) == Presence::Lacking
+    }
+
+    /// Like `lacks`, but also true if a shallow clone cannot tell.
+    pub(crate) fn may_lack(&self, commit: &Commit) -> bool {
+        self.presence(commit) != Presence::Included
+    }
+
+    fn presence(&self, commit: &Commit) -> Presence {
         let Some(head) = self.id.as_deref().filter(|head| **head != commit.id) else {
-            return false;
+            return Presence::Included;
         };
-        *lock(&self.lacked).entry(commit.id.clone()).or_insert_with(|| {
-            is_ancestor(&self.root, &commit.id, head) != Some(true)
-                && git(&self.root, &["rev-parse", "--is-shallow-repository"])
-                    .is_some_and(|output| output.stdout.trim_ascii() == b"false")
-                && !rewritten::has_copy_of(&self.root, head, commit)
+        *lock(&self.presences).entry((commit.id.clone(), commit.date)).or_insert_with(|| {
+            if is_ancestor(&self.root, &commit.id, head) == Some(true) {
+                return Presence::Included;
+            }
+            let is_shallow = git(&self.root, &["rev-parse", "--is-shallow-repository"]);
+            match is_shallow.as_ref().map(|output| output.stdout.trim_ascii()) {
+                Some(b"false") if rewritten::has_copy_of(&self.root, head, commit) => {
+                    Presence::Included
+                }
+                Some(b"false") => Presence::Lacking,
+                // Pipelines have no history, and deploy the newest commit.
+                Some(b"true") => match commit_date(&self.root, head).zip(commit.date) {
+                    Some((own, other)) if own > other => Presence::Included,
+                    Some((own, other)) if own < other => Presence::Lacking,
+                    _ => Presence::Unknown,
+                },
+                _ => Presence::Unknown,
+            }
         })
     }
 
@@ -76,17 +107,20 @@ impl CommitLookup {
     /// Starts the git commands of `with_content`, so that the end of the run does not wait for them.
     pub(crate) fn prefetch_content(&self) {
         let Some(id) = self.id.clone() else { return };
-        let (root, content) = (self.root.clone(), self.content.clone());
+        let (root, content, date) = (self.root.clone(), self.content.clone(), self.date.clone());
         std::thread::spawn(move || {
+            date.get_or_init(|| commit_date(&root, &id));
             content.get_or_init(|| rewritten::describe(&root, &id).map(Box::new));
         });
     }
 
-    /// Like `get`, with what identifies the commit in a clone that has only a rewritten copy.
+    /// Like `get`, with what identifies the commit in a clone that has only a rewritten copy,
+    /// or no history.
     pub(crate) fn with_content(&self) -> Option<Commit> {
         let mut commit = self.get()?;
         let describe = || rewritten::describe(&self.root, &commit.id).map(Box::new);
         commit.content = self.content.get_or_init(describe).clone();
+        commit.date = *self.date.get_or_init(|| commit_date(&self.root, &commit.id));
         Some(commit)
     }
 
@@ -117,6 +151,12 @@ impl CommitLookup {
 /// Runs git in a directory. Returns `None` if it cannot be started.
 fn git(directory: &Path, arguments: &[&str]) -> Option<Output> {
     Command::new("git").args(arguments).current_dir(directory).stdin(Stdio::null()).output().ok()
+}
+
+/// Returns the committer's date in seconds since 1970. Unlike the author's, a rebase renews it.
+fn commit_date(root: &Path, id: &str) -> Option<i64> {
+    let output = git(root, &["log", "-1", "--no-show-signature", "--format=%ct", id])?;
+    String::from_utf8_lossy(&output.stdout).trim().parse().ok()
 }
 
 /// Returns whether one commit is in the history of another, or `None` if git does not know them.

@@ -10,6 +10,8 @@ use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::hash_map::HashMap;
+use protocol::value::Map;
+use protocol::wire::call_digest;
 use protocol::wire::{JournalStep, Response, Status};
 use remote::ResumedRun;
 use std::sync::{Mutex, OnceLock};
@@ -30,6 +32,10 @@ pub(crate) struct HostJournal {
     pub(crate) occurrences: HashMap<String, u32>,
     /// True once the host has reached a step that was not finished in the resumed run.
     pub(crate) is_past_resume_point: bool,
+    /// Set once such a step has had effects, so that later results may be out of date.
+    divergence: Option<Divergence>,
+    /// The `raw` commands that no agent has recorded yet, with their results.
+    pub(crate) unsent_steps: Vec<(Target, Box<JournalStep>, Map)>,
     /// True if the resumed run is known to have reached the host.
     was_reached: bool,
     pub(crate) wave_marker: Option<WaveMarker>,
@@ -37,6 +43,26 @@ pub(crate) struct HostJournal {
     pub(crate) has_abandoned_wave: bool,
     /// The finished steps of the current task.
     pub(crate) finished_steps: Vec<FinishedStep>,
+}
+
+/// The step with which a resumed run has last departed from the interrupted one.
+struct Divergence {
+    command: Option<String>,
+}
+
+impl HostJournal {
+    /// Returns true if the next step may take its result from the interrupted run.
+    pub(crate) fn may_replay(&self, command: Option<&str>, is_handler: bool) -> bool {
+        // Handlers may then be notified at other flushes than before, so a result could answer the
+        // wrong notification.
+        if is_handler && self.is_past_resume_point {
+            return false;
+        }
+        // The items of a loop do not depend on the one that is retried.
+        self.divergence
+            .as_ref()
+            .is_none_or(|last| command.is_some() && last.command.as_deref() == command)
+    }
 }
 
 /// The journal entry that would mark a host's current wave as abandoned, and where it belongs.
@@ -133,14 +159,32 @@ impl Journal {
 
     /// Decrements the occurrence count of a step, so that it gets the same ID when it runs again.
     fn release_occurrence(&self, step: &JournalStep) {
-        let digest = step.id.rsplit_once('-').map_or("", |(digest, _)| digest);
+        let digest = call_digest(&step.id);
         self.with_host(&step.host, |journal| {
             journal.occurrences.get_mut(digest).into_iter().for_each(|count| *count -= 1)
         });
     }
 
-    /// Records a journalled module request as finished in the current task. A request that is not
-    /// read-only and that the resumed run had not finished ends the replay on its host.
+    /// Records that a step has run anew and has had effects, which ends the replay on its host.
+    pub(crate) fn record_divergence(&self, step: &JournalStep) {
+        self.with_host(&step.host, |journal| {
+            journal.is_past_resume_point = true;
+            journal.divergence = Some(Divergence { command: step.command.clone() });
+        });
+    }
+
+    /// Removes and returns the unsent steps whose target is selected.
+    pub(crate) fn take_unsent_steps(
+        &self,
+        host: &str,
+        is_selected: impl Fn(&Target) -> bool,
+    ) -> Vec<(Target, Box<JournalStep>, Map)> {
+        self.with_existing_host(host, |journal| {
+            journal.unsent_steps.extract_if(.., |(target, ..)| is_selected(target)).collect()
+        })
+    }
+
+    /// Records a journalled module request as finished in the current task.
     pub(crate) fn record_response(
         &self,
         step: Box<JournalStep>,
@@ -148,12 +192,13 @@ impl Journal {
         module: &str,
         response: &Response,
     ) {
-        let is_read_only = modules::registry::is_read_only(module);
+        let is_new = !response.interrupted_state.is_some_and(|earlier| earlier.finished);
+        if is_new && step.has_effects(response) {
+            self.record_divergence(&step);
+        }
         let failed = matches!(response.status, Status::Failed(_));
         self.with_host(&step.host.clone(), |journal| {
-            journal.is_past_resume_point |=
-                !response.interrupted_state.is_some_and(|earlier| earlier.finished)
-                    && !is_read_only;
+            journal.is_past_resume_point |= is_new && !modules::registry::is_read_only(module);
             journal.was_reached |= response.interrupted_state.is_some();
             journal.finished_steps.push(FinishedStep {
                 connection: target.connection.clone(),
@@ -279,7 +324,7 @@ impl Run {
     }
 
     /// Returns true if a task of the host has the keyword `become`.
-    fn plays_may_become(&self, host: &str) -> bool {
+    pub(crate) fn plays_may_become(&self, host: &str) -> bool {
         let plays = lock(&self.upcoming_plays);
         let mut steps = plays.iter().flat_map(|play| play.outline.steps_of(host));
         steps.any(|entry| entry.step.context.innermost_keyword("become").is_some())
@@ -301,16 +346,21 @@ impl Run {
         self.remotes.interrupted_runs(&connection, root.as_ref(), project).await
     }
 
-    /// Clears the list of a finished task's journalled module requests. If something failed but the
-    /// host `continues`, marks them as final so that a resumed run does not repeat them.
-    pub(crate) async fn finish_journal_steps(&self, host: &str, continues: bool, failed: bool) {
+    /// Clears the list of a finished task's journalled module requests. If something failed, or
+    /// `may_have_failed`, but the host `continues`, tells the host that their results are accepted.
+    pub(crate) async fn finish_journal_steps(
+        &self,
+        host: &str,
+        continues: bool,
+        may_have_failed: bool,
+    ) {
         let finished = self
             .records
             .journal
             .with_existing_host(host, |journal| std::mem::take(&mut journal.finished_steps));
         if self.mode.is_apply()
             && continues
-            && (failed || finished.iter().any(|finished| finished.failed))
+            && (may_have_failed || finished.iter().any(|finished| finished.failed))
         {
             for FinishedStep { connection, user, step, .. } in finished {
                 self.remotes.mark_failure_final(&connection, user.as_ref(), step).await;

@@ -75,32 +75,22 @@ impl RunStart {
     }
 }
 
+fn describe_use(applied_at: &str, applied_by: &str) -> String {
+    let by = if applied_by.is_empty() { String::new() } else { format!(" by {applied_by}") };
+    format!("on {applied_at}{by}")
+}
+
 impl ReviewedPlan {
     /// Returns the ID under which hosts record this plan: a hex digest of its key.
     fn id(&self) -> String {
         HEXLOWER.encode(&Sha256::digest(format!("plan {}", self.key))[..16])
     }
 
-    /// Returns the error for a plan that was already applied. Its kind is `Applied` if the plan
-    /// completed on all its hosts (`is_complete`), and `Stale` otherwise.
-    pub fn already_applied_error(
-        &self,
-        applied_at: &str,
-        applied_by: &str,
-        is_complete: bool,
-    ) -> Diagnostic {
+    /// Returns the error for a plan that was already applied, and is not known to have its effect.
+    pub fn already_applied_error(&self, applied_at: &str, applied_by: &str) -> Diagnostic {
         let plan = self.path.display();
-        let applied_by =
-            if applied_by.is_empty() { String::new() } else { format!(" by {applied_by}") };
-        if is_complete {
-            return Diagnostic::new(
-                Kind::Applied,
-                format!("the plan `{plan}` was fully applied on {applied_at}{applied_by}"),
-            );
-        }
-        let error = Diagnostic::new(Kind::Stale, format!("the plan `{plan}` has been applied"));
-        error
-            .note(format!("on {applied_at}{applied_by}; a plan is applied once"))
+        Diagnostic::new(Kind::Stale, format!("the plan `{plan}` has been applied"))
+            .note(format!("{}; a plan is applied once", describe_use(applied_at, applied_by)))
             .hint("plan again; `--resume` continues an interrupted apply")
     }
 }
@@ -229,50 +219,51 @@ impl Run {
     /// Fails if any reachable host among `hosts` has recorded that the saved plan was applied.
     ///
     /// # Errors
-    /// If the plan was applied before. The kind is `Applied` if that apply completed, and `Stale`
-    /// otherwise.
+    /// If the plan was applied before. The kind is `Applied` only if every host still has its end state.
     pub async fn require_unapplied_plan(
         &self,
         plan: &ReviewedPlan,
         hosts: impl Iterator<Item = &str>,
     ) -> Result<(), Vec<Diagnostic>> {
-        let plan_id = plan.id();
-        let unreachable: Vec<String> = self
-            .progress
-            .counts()
-            .into_iter()
-            .filter(|(.., host_exit)| *host_exit == Some(HostExit::Unreachable))
-            .map(|(host, ..)| host)
-            .collect();
-        let find_use = async |host: &str| {
-            // Skip hosts that were just found unreachable.
-            let (connection, _) = self
-                .connection_and_user(host)
-                .ok()
-                .filter(|_| !unreachable.iter().any(|unreachable| unreachable == host))?;
-            let permit = self.limits.forks.acquire().await;
-            let plan_use = self.remotes.find_plan_use(&connection, &plan_id).await.ok()?;
-            drop(permit);
-            let is_undone = match plan_use.as_ref().filter(|plan_use| plan_use.whole) {
-                Some(plan_use) => Box::pin(self.is_reverted_since(host, &plan_use.when)).await,
-                None => false,
-            };
-            Some((plan_use, is_undone))
+        let (plan_id, hosts) = (plan.id(), Vec::from_iter(hosts));
+        let find_use = async |host: &str| -> Result<Option<AppliedPlanRecord>, Box<Diagnostic>> {
+            if self.progress.exit_reason(host) == Some(HostExit::Unreachable) {
+                let summary = format!("{host} cannot be reached");
+                return Err(Box::new(Diagnostic::new(Kind::Unreachable, summary)));
+            }
+            let (connection, _) = self.connection_and_user(host)?;
+            let _permit = self.limits.forks.acquire().await;
+            self.remotes.find_plan_use(&connection, &plan_id).await
         };
-        // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
-        let plan_uses: Vec<(Option<AppliedPlanRecord>, bool)> =
-            futures::future::join_all(hosts.map(find_use)).await.into_iter().flatten().collect();
-        let is_complete = plan_uses.iter().all(|(it, _)| it.as_ref().is_some_and(|it| it.whole));
-        let is_undone = plan_uses.iter().any(|(_, is_undone)| *is_undone);
-        let Some(AppliedPlanRecord { when, by, .. }) = plan_uses.into_iter().find_map(|(it, _)| it)
+        let uses = futures::future::join_all(hosts.iter().map(|host| find_use(host))).await;
+        let Some(AppliedPlanRecord { when, by, .. }) = uses.iter().flatten().flatten().next()
         else {
             return Ok(());
         };
-        let mut error = plan.already_applied_error(&when, &by, is_complete && !is_undone);
-        if is_undone {
-            error.hints = vec!["an undo or a destroy has run since; plan again".into()];
+        let mut error = plan.already_applied_error(when, by);
+        if uses.iter().flatten().flatten().any(|plan_use| !plan_use.whole) {
+            return Err(vec![error]);
         }
-        Err(vec![error])
+        let find_change =
+            async |host: &str, plan_use: &Result<Option<AppliedPlanRecord>, Box<Diagnostic>>| {
+                match plan_use.clone()? {
+                    Some(plan_use) => Box::pin(self.change_since(host, &plan_use.when)).await,
+                    None => Ok(Some("has no record of it")),
+                }
+            };
+        let changes = hosts.iter().zip(&uses).map(|(host, plan_use)| find_change(host, plan_use));
+        for (host, change) in hosts.iter().zip(futures::future::join_all(changes).await) {
+            let note = "the plan was applied before, but it is unknown whether its result remains";
+            if let Some(change) = change.map_err(|error| vec![error.note(note)])? {
+                error.hints = vec!["plan again".into()];
+                return Err(vec![error.note(format!("{host} {change}"))]);
+            }
+        }
+        let (plan, plan_use) = (plan.path.display(), describe_use(when, by));
+        let summary = format!(
+            "the plan `{plan}` was fully applied {plan_use}, and nothing has changed since"
+        );
+        Err(vec![Diagnostic::new(Kind::Applied, summary)])
     }
 
     /// Returns this run's ledger entry as if it ended now, or `None` if the run is not recorded.
@@ -404,6 +395,9 @@ impl Run {
         Box::pin(async move {
             self.clear_remaining_handlers().await;
             let Some(run) = self.ledger_run() else { return };
+            for host_run in run.hosts.iter().filter(|it| it.complete && !self.is_destroy()) {
+                self.report_handlers_without_play(&host_run.host).await;
+            }
             futures::future::join_all(
                 run.hosts.iter().map(|host_run| self.send_report(&host_run.host, is_complete)),
             )

@@ -208,6 +208,13 @@ impl Run {
         .then_some(machine)
     }
 
+    /// Returns the names of the plays that have selected a host, or may do so in another run.
+    pub(crate) fn plays_of(&self, host: &str) -> BTreeSet<String> {
+        let omitted = self.records.partial_plays.add_skipped_tasks(host, &mut Default::default());
+        let hosts = lock(&self.records.ledger_usage.hosts);
+        hosts.get(host).into_iter().flat_map(|usage| usage.plays.clone()).chain(omitted).collect()
+    }
+
     /// Returns the report of this run on one host, or `None` if the run is not recorded there.
     pub(crate) fn run_report(&self, host: &str) -> Option<RunReport> {
         let mut report = RunReport::of(self.ledger_run_for_host(host)?);
@@ -218,7 +225,7 @@ impl Run {
         }
         let mut skipped = self.progress.declared_tasks(host);
         lock(&self.compiler.left_out).iter().for_each(|task| skipped.add_omitted_task(task));
-        let omitted_plays = self.records.partial_plays.add_skipped_tasks(host, &mut skipped);
+        self.records.partial_plays.add_skipped_tasks(host, &mut skipped);
         (report.skipped, report.is_interrupted) = (skipped.0, self.is_stopped());
         if let Some(usage) = lock(&self.records.ledger_usage.hosts).get(host) {
             report.users = usage
@@ -227,10 +234,8 @@ impl Run {
                 .filter_map(|(_, user)| Some(user.as_ref()?.user.clone()))
                 .collect();
             report.delegated_tasks.clone_from(&usage.delegated_tasks);
-            report.plays.clone_from(&usage.plays);
             report.scope.delegates.clone_from(&usage.delegates);
-            // These plays still exist, so their pending handlers must be kept.
-            report.plays.extend(omitted_plays);
+
             report.has_several_connections =
                 usage.logins.iter().any(|(connection, _)| *connection != usage.logins[0].0);
             if report.has_several_connections {

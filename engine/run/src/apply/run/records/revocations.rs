@@ -89,7 +89,7 @@ impl Run {
         self.check_checkout_early(host).await;
         // A ledger that cannot be read is reported when the run is recorded.
         let mut revoked: Vec<RevokedAccess> = parse_answer(host, &answer).unwrap_or_default();
-        revoked.retain(|access| self.commit.lacks(&access.commit));
+        revoked.retain(|access| self.commit.may_lack(&access.commit));
         Ok(revoked)
     }
 
@@ -100,7 +100,7 @@ impl Run {
         granted: &[RevokedAccess],
         warnings: &GroupedWarnings,
     ) {
-        for access in granted.iter().filter(|access| self.commit.lacks(&access.commit)) {
+        for access in granted.iter().filter(|access| self.commit.may_lack(&access.commit)) {
             warnings.add(host, format!("access is granted again: {}", access.describe()));
             lock(&self.records.lacked_revocations.reverted).insert(access.describe());
         }

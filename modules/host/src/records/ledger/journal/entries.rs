@@ -10,7 +10,7 @@ use protocol::value::Map;
 use protocol::wire::{self, JournalStep, Response, RunIdentity, Status};
 use serde::{Deserialize, Serialize};
 
-/// Larger responses are not journalled, so such a step runs again on resume.
+/// Of a larger response, the journal keeps only the status.
 const MAX_RESPONSE_BYTES: usize = 4 << 20;
 
 /// A journal entry.
@@ -50,7 +50,7 @@ pub(super) struct FinishedStep {
     /// True if `answer` is encrypted.
     #[serde(rename = "sealed")]
     pub(super) is_encrypted: bool,
-    /// True if secrets were removed from `answer`, for lack of a key.
+    /// True if values were removed from `answer`: secrets for lack of a key, or all for their size.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_redacted: bool,
     pub(super) failed: bool,
@@ -58,6 +58,9 @@ pub(super) struct FinishedStep {
     /// True if the step ran a command, whose effects are unpredictable.
     #[serde(rename = "ran")]
     pub(super) ran_command: bool,
+    /// `JournalStep::command`, unless the step was skipped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) command: Option<String>,
     pub(super) resources: Vec<Resource>,
     /// The step's ledger record, in journals of earlier releases, until `migrate` converts it.
     #[serde(rename = "seen")]
@@ -121,13 +124,17 @@ impl FinishedStep {
             affects_access: response.affects_access,
             is_guarded: response.is_guarded,
         };
-        let is_redacted = step.key.is_empty()
+        let mut is_redacted = step.key.is_empty()
             && secret_results::redact(&mut stored_response.returns, &mut stored_response.status);
+        let encode = |stored: &StoredResponse| {
+            wire::frames::encode(stored).ok().filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)
+        };
+        let answer = encode(&stored_response).or_else(|| {
+            is_redacted = true;
+            encode(&StoredResponse { returns: Map::default(), ..stored_response })
+        });
         // Without its response, the entry still preserves the step's declaration across a reboot.
-        let answer = wire::frames::encode(&stored_response)
-            .ok()
-            .filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)
-            .unwrap_or_default();
+        let answer = answer.unwrap_or_default();
         let is_encrypted = !step.key.is_empty() && !answer.is_empty();
         Some(FinishedStep {
             id: step.id.clone(),
@@ -141,6 +148,7 @@ impl FinishedStep {
             failed: matches!(response.status, Status::Failed(_)),
             changed: !response.changes.is_empty(),
             ran_command: response.changes.iter().any(|change| change.action == Action::Run),
+            command: step.command.clone().filter(|_| !matches!(response.status, Status::Skipped)),
             resources,
             legacy_record: None,
             declaration: None,
@@ -152,6 +160,13 @@ impl FinishedStep {
             precedes_resume: false,
             is_reached: false,
         })
+    }
+
+    /// Returns the step's ID and command if that has completed: it has succeeded, or the run has
+    /// accepted its failure.
+    pub(super) fn completed_command(&self) -> Option<(String, String)> {
+        let command = self.command.as_ref().filter(|_| !self.failed || self.is_failure_final)?;
+        Some((self.id.clone(), command.clone()))
     }
 
     /// Converts an entry that was just read to today's form.

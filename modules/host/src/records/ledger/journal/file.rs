@@ -9,6 +9,7 @@ use crate::state_files::{run_lock, store};
 use protocol::kind::Kind;
 use protocol::ledger::{HostRun, Resource, Run};
 use protocol::wire;
+use protocol::wire::call_digest;
 use protocol::wire::{InterruptedStepState, JournalStep, Response, RunIdentity};
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
@@ -39,6 +40,9 @@ pub struct JournalledResult {
 pub(super) struct Journal {
     /// The steps that finished before the run was interrupted.
     pub(super) finished_steps: Vec<FinishedStep>,
+    /// The ID and command of each completed command whose result a resumed run has discarded.
+    #[serde(default)]
+    discarded_commands: Vec<(String, String)>,
     /// The IDs of the steps that were read.
     #[serde(skip)]
     pub(super) ids: HashSet<String>,
@@ -210,6 +214,29 @@ impl Journal {
         self.finished_steps[first..].iter_mut().for_each(|done| done.is_unconfirmed = false);
     }
 
+    fn retain_steps(&mut self, is_kept: impl Fn(&FinishedStep) -> bool) {
+        let discarded = self.finished_steps.extract_if(.., |done| !is_kept(done));
+        self.discarded_commands.extend(discarded.filter_map(|done| done.completed_command()));
+    }
+
+    /// Returns true if running a step's command could repeat one that has completed: the same call,
+    /// or a call of the same task that the resumed run has not recognised.
+    pub(super) fn has_completed(&self, step: &JournalStep) -> bool {
+        let Some(command) = &step.command else { return false };
+        let is_same_call = |id: &str| call_digest(id) == call_digest(&step.id);
+        let is_another_attempt = self.unfinished_steps.iter().any(|id| is_same_call(id))
+            || self.finished_steps.iter().any(|done| done.is_reached && is_same_call(&done.id));
+        let kept = self.finished_steps.iter().filter_map(|done| {
+            done.completed_command().map(|(id, command)| (id, command, done.is_reached))
+        });
+        let discarded = self.discarded_commands.iter().cloned();
+        kept.chain(discarded.map(|(id, command)| (id, command, false))).any(
+            |(id, other, is_reached)| {
+                id == step.id || other == *command && !is_reached && !is_another_attempt
+            },
+        )
+    }
+
     /// Applies one journal entry to the state in memory.
     fn apply_entry(&mut self, entry: JournalEntry) {
         match &entry {
@@ -245,7 +272,7 @@ impl Journal {
                 .for_each(|done| done.is_failure_final = true),
             JournalEntry::PathFingerprints(paths) => self.path_fingerprints.extend(paths),
             JournalEntry::RetainSteps(ids) => {
-                self.finished_steps.retain(|done| !done.precedes_resume || ids.contains(&done.id))
+                self.retain_steps(|done| !done.precedes_resume || ids.contains(&done.id))
             }
             JournalEntry::Closed => finished_steps.for_each(|done| done.is_in_ledger = true),
         }
@@ -398,8 +425,12 @@ impl Journal {
     /// that the resumed run has not reached.
     pub(super) fn append_step(&mut self, done: FinishedStep, diverges: bool) -> io::Result<()> {
         let mut entries = Vec::new();
-        if diverges && self.finished_steps.iter().any(|done| !done.is_reached) {
-            self.finished_steps.retain(|done| done.is_reached);
+        // A loop continues after a failed item, so its later items have completed as they were.
+        let is_kept = |old: &FinishedStep| {
+            old.is_reached || old.command.is_some() && old.command == done.command
+        };
+        if diverges && !self.finished_steps.iter().all(is_kept) {
+            self.retain_steps(is_kept);
             entries.push(JournalEntry::RetainSteps(
                 self.finished_steps.iter().map(|done| done.id.clone()).collect(),
             ));

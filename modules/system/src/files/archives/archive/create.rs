@@ -2,10 +2,10 @@
 
 use super::pack::{build_tar, build_zip, compress};
 use super::{Kind, Member, Owner, Unpacked, remove, unpack};
-use crate::commands::command::expand_glob;
 use contract::{arguments, module};
 use host::Host;
 use host::files::content::large_content::LargeContent;
+use host::files::glob::expand_glob;
 use host::files::{Content, Creation, FileKind, Stat, display_path};
 use host::system::mount_table::is_same_file;
 use protocol::outcome::{Failure, ModuleError, Outcome};

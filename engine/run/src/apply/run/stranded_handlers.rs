@@ -1,0 +1,39 @@
+//! Reports the pending handlers that no apply of the playbook will run. Their services may still have
+//! old settings, so they are work left until the user discards them.
+
+use super::Run;
+use super::records::handler_owners::Ownership;
+use super::uncleared_handlers::discard_hint;
+use language::diagnostic::Diagnostic;
+use protocol::wire::{Notification, PendingHandler};
+use std::sync::atomic::Ordering;
+
+impl Run {
+    pub(crate) fn report_stranded_handler(&self, handler: &Notification, reason: &str) {
+        self.pruning.has_undecided.store(true, Ordering::Relaxed);
+        let PendingHandler { host, handler: name, .. } = &handler.pending;
+        let warning = Diagnostic::input(format!(
+            "{host}: the handler `{name}` stays pending: {reason}"
+        ))
+        .hint("apply once under the old names of the play and the handler, or do its work yourself")
+        .hint(discard_hint(&handler.pending, handler.owner.as_ref()));
+        self.warn(warning);
+    }
+
+    /// Reports the handlers whose play is gone. The run must have applied the whole project to the host.
+    pub(crate) async fn report_handlers_without_play(&self, host: &str) {
+        let leftovers = self.remotes.all_leftover_handlers(host);
+        if leftovers.is_empty() {
+            return;
+        }
+        let plays = self.plays_of(host);
+        for handler in leftovers.iter().filter(|handler| !plays.contains(&handler.pending.play)) {
+            if let Some(owner) = &handler.owner
+                && Box::pin(self.ownership_of(host, owner)).await == Ownership::Own
+            {
+                let reason = format!("the host no longer has the play `{}`", handler.pending.play);
+                self.report_stranded_handler(handler, &reason);
+            }
+        }
+    }
+}
