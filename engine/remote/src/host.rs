@@ -246,8 +246,10 @@ impl Host {
         self: &Arc<Self>,
         shared: &Arc<Shared>,
         plan: &str,
+        run: &str,
     ) -> Result<()> {
-        self.agent(shared, None).await?.send(&ToAgent::MarkPlanApplied(plan.into())).await
+        let message = ToAgent::MarkPlanApplied { plan: plan.into(), run: run.into() };
+        self.agent(shared, None).await?.send(&message).await
     }
 
     /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the

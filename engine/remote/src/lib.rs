@@ -342,8 +342,13 @@ impl Remotes {
     ///
     /// # Errors
     /// As for [`Remotes::run_request`].
-    pub async fn mark_plan_applied(&self, connection: &Connection, plan: &str) -> Result<()> {
-        self.host(connection).mark_plan_applied(&self.shared, plan).await
+    pub async fn mark_plan_applied(
+        &self,
+        connection: &Connection,
+        plan: &str,
+        run: &str,
+    ) -> Result<()> {
+        self.host(connection).mark_plan_applied(&self.shared, plan, run).await
     }
     /// Marks the content of `path` as unknown for the rest of a host's plan. Without a path,
     /// anything that is missing becomes unknown. `why` names the cause.

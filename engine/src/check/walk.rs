@@ -291,9 +291,16 @@ impl<'a> Checker<'a> {
             let vars = self.loader.load_variables(&file);
             for (name, node) in vars.iter().flatten() {
                 let var = inventory::Var::Source(node.clone());
-                mistake_in(name, &var).into_iter().for_each(|error| self.error(error));
+                mistake_in(name, &var).into_iter().for_each(|error| self.error_once(error));
                 self.warn_once(variable_warnings(name, &var));
             }
+        }
+    }
+
+    /// Adds an error unless it was found already, as in variables that the inventory shares with a playbook.
+    fn error_once(&mut self, error: Diagnostic) {
+        if self.findings.iter().all(|found| found.diagnostic.summary != error.summary) {
+            self.error(error);
         }
     }
 

@@ -114,7 +114,7 @@ fn drift_is_reported() {
     assert!(site.engine(0, &["drift", "--ignore-file", "rules"]).contains("Drift: none"));
     site.write("rules", "file /etc/motd\nmotd\n");
     assert!(site.engine(1, &["drift", "--ignore-file", "rules"]).contains("rules:2"));
-    assert!(site.engine(0, &["drift", "--project", "another"]).contains("Drift: not known"));
+    assert!(site.engine(2, &["drift", "--project", "another"]).contains("Drift: not known"));
     let json = site.engine(2, &["drift", "--format", "json"]);
     let json: serde_json::Value = serde_json::from_str(&json).unwrap();
     let changes: usize = json["plays"][0]["tasks"]

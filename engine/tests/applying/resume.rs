@@ -161,12 +161,10 @@ fn resume_redoes_changed_resources_and_honours_playbook_edits() {
     site.engine(3, &["apply", "--yes", "-l", "a"]);
     site.write("site.yaml", &SITE.replace("content: x", "content: y").replace("exit 1", "exit 0"));
     site.write("open", "");
-    site.engine(0, &["apply", "--yes", "--resume", "-l", "a"]);
-    assert_eq!(
-        site.read("out/a.log"),
-        "once\nxbroken\nmended\ntried\nybroken\ntried\nbuilt\nreloaded\n",
-        "every task after the new one runs"
-    );
+    let output = site.engine(3, &["apply", "--yes", "--resume", "-l", "a"]);
+    assert!(output.contains("failed  a  Use it") && output.contains("cannot resume"), "{output}");
+    assert_eq!(site.read("out/a.scratch"), "y");
+    assert_eq!(site.read("out/a.log"), "once\nxbroken\nmended\ntried\n");
 }
 
 const SLOW_PLAYBOOK: &str = r#"
@@ -293,8 +291,11 @@ fn async_jobs_and_retries_are_resumed() {
 fn handlers_survive_repeated_steps() {
     let site = Site::new(SITE);
     site.engine(3, &["apply", "--yes", "-l", "a"]);
-    // Every task after the edited one runs again and finds the settings already correct.
-    site.write("site.yaml", &SITE.replace("date +%N", "cat {{ out }}.conf"));
+    // After the edited task, `Settings` runs again and finds its file already correct.
+    let (start, rest) = SITE.split_once("    - name: Missing").unwrap();
+    let (_, door) = rest.split_once("    - name: Door").unwrap();
+    let edited = start.replace("date +%N", "cat {{ out }}.conf");
+    site.write("site.yaml", &format!("{edited}    - name: Door{door}"));
     site.write("open", "");
     site.engine(0, &["apply", "--yes", "--resume", "-l", "a"]);
     assert_eq!(site.read("out/a.log").matches("reloaded").count(), 1, "{}", site.read("out/a.log"));

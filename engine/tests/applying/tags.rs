@@ -24,9 +24,9 @@ fn project() -> Project {
 #[test]
 fn a_mistyped_tag_is_reported_before_any_task_runs() {
     for command in ["plan", "apply --yes"] {
-        let output = project().run(0, &format!("{command} --skip-tags destory"));
-        let warning = output.find("no task has the tag `destory`, which `--skip-tags` names");
-        assert!(warning.is_some() && warning < output.find("Drop the database"), "{output}");
+        let output = project().run(1, &format!("{command} --skip-tags destory"));
+        let error = "no task has the tag `destory`, which `--skip-tags` names";
+        assert!(output.contains(error) && !output.contains("Drop the database"), "{output}");
         assert_eq!(output.matches("did you mean `destroy`?").count(), 1, "{output}");
     }
     let output = project().run(0, "plan --tags packges");

@@ -67,7 +67,7 @@ fn a_misspelt_safeguard_gets_the_right_spelling() {
         project.write(file, text);
         for command in ["plan -i hosts -c local", "apply --yes -i hosts -c local", "check -i hosts"]
         {
-            let output = project.run(0, command);
+            let output = project.run(1, command);
             assert_eq!(output.matches(spelling).count(), 1, "{command}\n{output}");
         }
     }

@@ -156,7 +156,9 @@ fn no_task_removes_a_protected_directory() {
         std::os::unix::fs::symlink("data", project.path("alias")).unwrap();
         // A host's own list adds to that of its group.
         project.write("host_vars/a.yaml", "engine_protect: [user postgres]");
-        project.run(EXIT_REJECTED, "apply -i hosts.yaml --yes -e engine_protect=");
+        project.run(1, "apply -i hosts.yaml --yes -e engine_protect=");
+        let has_own_rule = task.contains("engine_protect");
+        project.run(if has_own_rule { 1 } else { EXIT_REJECTED }, "apply -i hosts.yaml --yes");
         assert!(is_untouched(&project), "{task}");
     }
 }
@@ -224,7 +226,7 @@ fn a_host_that_requires_a_plan_refuses_every_unplanned_command() {
     project.write("serve.yaml", "jobs: [{every: 1h, run: apply -i hosts.yaml --yes}]");
     shell(&project, 0, "ln -s $ENGINE ansible; ln -s $ENGINE ansible-playbook");
     for line in [
-        "$ENGINE apply -i hosts.yaml --yes -e engine_require_plan=false",
+        "$ENGINE apply -i hosts.yaml --yes",
         "$ENGINE apply -i hosts.yaml --yes --fail-on remove",
         "$ENGINE run -i hosts.yaml all -- touch marker",
         "$ENGINE test -i hosts.yaml --yes",
@@ -240,6 +242,7 @@ fn a_host_that_requires_a_plan_refuses_every_unplanned_command() {
         );
     }
     project.run(EXIT_REJECTED, "apply -i hosts.yaml");
+    project.run(1, "apply -i hosts.yaml --yes -e engine_require_plan=false");
     shell(&project, 0, "./ansible -i hosts.yaml a -m ping");
     shell(&project, 0, "./ansible-playbook -i hosts.yaml site.yaml --check");
     assert!(is_untouched(&project));
@@ -267,15 +270,19 @@ fn a_host_that_requires_a_plan_accepts_saved_and_confirmed_plans() {
 #[test]
 fn playbooks_and_facts_cannot_lift_the_need_for_a_plan() {
     let delegated = "{copy: {dest: '{{ playbook_dir }}/marker', content: x}, delegate_to: a, ignore_errors: true}";
-    for attempt in [
-        "{set_fact: {engine_require_plan: false, cacheable: true}, delegate_to: a, delegate_facts: true}",
-        "{add_host: {name: a, engine_require_plan: false}}",
-        "{add_host: {name: a, groups: lax}}",
+    for (attempt, code, message) in [
+        (
+            "{set_fact: {engine_require_plan: false, cacheable: true}, delegate_to: a, delegate_facts: true}",
+            1,
+            "no effect",
+        ),
+        ("{add_host: {name: a, engine_require_plan: false}}", EXIT_REJECTED, "a accepts only"),
+        ("{add_host: {name: a, groups: lax}}", EXIT_REJECTED, "a accepts only"),
     ] {
         let project = project("engine_require_plan: true", &[]);
         project.write("group_vars/lax.yaml", "engine_require_plan: false");
         set_tasks(&project, "b", &[attempt, delegated]);
-        let output = project.run(EXIT_REJECTED, "apply -i hosts.yaml --yes");
-        assert!(output.contains("a accepts only") && is_untouched(&project), "{attempt}\n{output}");
+        let output = project.run(code, "apply -i hosts.yaml --yes");
+        assert!(output.contains(message) && is_untouched(&project), "{attempt}\n{output}");
     }
 }

@@ -107,7 +107,7 @@ fn reviewed_plan_is_applied_once() {
     assert_eq!(site.read("out/a/counted"), "once\n");
     assert_snapshot!(site.engine(&["apply", "plan.json"]), @r"
     exit 0
-    Nothing to do: the plan `plan.json` was fully applied on T by me@here.
+    Nothing to do: the plan `plan.json` was fully applied on T by me@here, and nothing has changed since.
     ");
 }
 
@@ -123,7 +123,7 @@ fn copy_of_an_applied_plan_is_also_spent() {
         insta::allow_duplicates! {
             assert_snapshot!(site.engine(&["apply", "--yes", "copy.json"]), @r"
             exit 0
-            Nothing to do: the plan `copy.json` was fully applied on T by me@here.
+            Nothing to do: the plan `copy.json` was fully applied on T by me@here, and nothing has changed since.
             ");
         }
     }
@@ -139,7 +139,7 @@ fn rerun_job_reports_that_the_plan_is_already_applied() {
     // The hosts no longer match the plan's starting state, because they are in its target state.
     assert_snapshot!(site.engine(&["apply", "copy.json"]), @r"
     exit 0
-    Nothing to do: the plan `copy.json` was fully applied on T by me@here.
+    Nothing to do: the plan `copy.json` was fully applied on T by me@here, and nothing has changed since.
     ");
     assert_eq!(site.read("out/a/counted"), "once\n");
 }

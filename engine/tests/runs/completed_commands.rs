@@ -80,7 +80,7 @@ fn another_key_stops_only_at_a_command_with_a_secret() {
     let project = failed_site(&format!("{}, {GATE}", MIGRATE.replace('}', ", no_log: true}")));
     std::fs::remove_file(project.path(".state/engine/key")).unwrap();
     let output = project.run(3, RESUME);
-    assert!(output.contains("Migrate") && output.contains("cannot resume"), "{output}");
+    assert!(output.contains("Migrate") && output.contains("--start-at-task"), "{output}");
     assert_eq!(project.lines("log"), ["migrated"]);
 }
 

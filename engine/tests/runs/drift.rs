@@ -136,7 +136,7 @@ fn what_was_not_checked_is_named() {
     project.run(0, APPLY);
     let output = project.run(0, DRIFT);
     assert!(output.contains("Not checked: 1 task") && output.contains("Hidden edit"), "{output}");
-    let unknown = project.run(0, "drift -i hosts --project shpo");
+    let unknown = project.run(2, "drift -i hosts --project shpo");
     assert!(
         ![output, unknown]
             .iter()

@@ -142,7 +142,7 @@ fn pending_handlers_and_progress_are_not_lost_silently() {
     std::fs::write(directory.path("state/engine/handlers.json"), "[{\"host\"").unwrap();
     let output = directory.engine(0, &["plan"]);
     assert!(output.contains("handlers.json cannot be read"), "{output}");
-    let output = directory.engine(0, &["apply", "--yes"]);
+    let output = directory.engine(2, &["apply", "--yes"]);
     assert!(
         output.contains("handlers.json cannot be read")
             && output.contains("the progress of an earlier run is unknown"),

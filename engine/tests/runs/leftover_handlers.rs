@@ -130,8 +130,13 @@ fn it_stays_pending_if_its_task_is_not_selected() {
 fn a_removed_handler_is_reported() {
     let project = failed_site();
     project.write("site.yaml", play(&[EARLY], "{name: Other, ping: }"));
-    let output = project.run(0, APPLY);
-    assert!(output.contains("no longer exists") && !project.path(STATE_FILE).exists(), "{output}");
+    for _ in 0..2 {
+        let output = project.run(2, APPLY);
+        assert!(
+            output.contains("no longer exists") && output.contains("handlers discard"),
+            "{output}"
+        );
+    }
 }
 
 #[test]

@@ -169,6 +169,11 @@ fn a_host_that_leaves_a_group_runs_the_handlers_of_its_removals() {
         project.run(code, "apply --yes plan.json");
         assert!(!project.path("b.conf").exists());
         assert_eq!((project.lines("a.log").len(), project.lines("b.log").len()), (1, reloads));
+        let output = project.run(code, "apply --yes --prune -i hosts site.yaml");
+        if code != 0 {
+            assert!(output.contains("`reload` stays pending"), "{output}");
+            project.run(0, "handlers discard -i hosts b");
+        }
         project.run(0, "apply --yes --prune -i hosts site.yaml");
         project.run(0, "drift -i hosts");
     }

@@ -47,15 +47,16 @@ fn a_resume_prunes_nothing_that_it_has_replayed() {
 }
 
 #[test]
-fn the_commands_after_an_edited_task_still_run_again() {
+fn a_command_after_an_edited_task_is_not_repeated_by_a_second_resume() {
     let edited = "{copy: {dest: conf, content: '{{ version }}'}}";
     let gate = "{assert: {that: stage | int != 1}}";
     let project = project(&[WRITE, RESET, edited, gate, MIGRATE, SECOND_GATE]);
     project.run(3, &format!("{APPLY} -e stage=0 -e version=old"));
     project.write("kept", "by hand");
     project.run(3, &format!("{APPLY} -e stage=1 -e version=new --resume"));
-    project.run(0, &format!("{APPLY} -e stage=2 -e version=new --resume"));
-    assert_eq!(project.lines("log"), ["migrated"; 2]);
+    let output = project.run(3, &format!("{APPLY} -e stage=2 -e version=new --resume"));
+    assert!(output.contains("cannot resume"), "{output}");
+    assert_eq!(project.lines("log"), ["migrated"]);
 }
 
 #[test]

@@ -177,25 +177,28 @@ fn running_jobs_finish_before_shutdown() {
 #[test]
 fn drift_notifies_once_for_each_new_finding() {
     let directory = directory();
-    directory.write("ansible.cfg", "[notify]\non = failure\nmail = ops@example.org\n");
-    let sendmail = directory.path("bin/sendmail");
-    std::fs::create_dir(directory.path("bin")).unwrap();
-    std::fs::write(&sendmail, "#!/bin/sh\ncat >>mailbox\n").unwrap();
-    std::fs::set_permissions(&sendmail, std::os::unix::fs::PermissionsExt::from_mode(0o755))
-        .unwrap();
-    let path = format!("{}:/usr/bin:/bin", directory.path("bin").display());
-    let mails_after = |args: &[&str], content: &str| {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    directory.write("ansible.cfg", &format!("[notify]\non = failure\nwebhook = {url}\n"));
+    let (sender, alerts) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let mut request = BufReader::new(&stream);
+            request.by_ref().lines().flatten().find(String::is_empty);
+            let mut values =
+                serde_json::Deserializer::from_reader(request).into_iter::<serde_json::Value>();
+            sender.send(values.next().unwrap().unwrap().to_string()).unwrap();
+            stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").unwrap();
+        }
+    });
+    let is_sent = |args: &[&str], content: &str| {
         directory.write("out", content);
-        directory.command(args).env("PATH", &path).output().unwrap();
-        directory.read("mailbox").matches("Subject: drift found").count()
+        directory.command(args).output().unwrap();
+        let alert = alerts.try_recv();
+        alert.inspect(|it| assert!(it.contains("file ") && !it.contains("by hand"), "{it}")).is_ok()
     };
-    let serve = ["serve", "--once"];
-    assert_eq!(mails_after(&serve, "one\n"), 0);
-    assert_eq!(mails_after(&serve, "by hand\n"), 1);
-    assert_eq!(mails_after(&serve, "by hand\n"), 1);
-    assert_eq!(mails_after(&serve, "one\n"), 1);
-    assert_eq!(mails_after(&serve, "by hand\n"), 2);
-    assert_eq!(mails_after(&["drift"], "by hand\n"), 3);
-    let mailbox = directory.read("mailbox");
-    assert!(mailbox.contains("web: file") && !mailbox.contains("by hand"), "{mailbox}");
+    let contents = ["one\n", "by hand\n", "by hand\n", "one\n", "by hand\n"];
+    let sent = contents.map(|content| is_sent(&["serve", "--once"], content));
+    assert_eq!(sent, [false, true, false, false, true]);
+    assert!(is_sent(&["drift"], "by hand\n"));
 }

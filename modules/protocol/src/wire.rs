@@ -174,7 +174,12 @@ pub enum ToAgent {
     /// Return whether and how a saved plan was applied on this host.
     FindPlanUse(String),
     /// Record that a saved plan was applied completely, on all of its hosts.
-    MarkPlanApplied(String),
+    MarkPlanApplied {
+        /// The plan's ID.
+        plan: String,
+        /// The run that completed it.
+        run: String,
+    },
     /// Rename a project in the ledger, or remove it.
     RenameProject {
         /// The project.
@@ -356,6 +361,8 @@ pub struct AppliedPlanRecord {
     pub by: String,
     /// True if it was applied completely, on all of its hosts.
     pub whole: bool,
+    /// The run that completed it, or else the one that began it.
+    pub run: String,
 }
 
 /// The state of a rollback timer.

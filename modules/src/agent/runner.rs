@@ -281,10 +281,10 @@ pub(super) fn process_messages(
             ToAgent::FindPlanUse(plan) => {
                 Event::send(FromAgent::PlanUse(applied_plans::find(&plan)))
             }
-            ToAgent::MarkPlanApplied(plan) => {
+            ToAgent::MarkPlanApplied { plan, run } => {
                 // If this fails, applying the plan again is refused, instead of being reported as
                 // already done.
-                let _ = applied_plans::mark_fully_applied(&plan);
+                let _ = applied_plans::mark_fully_applied(&plan, &run);
                 continue;
             }
             ToAgent::FindTaskOwners => Event::send(host::ledger::task_owners()),

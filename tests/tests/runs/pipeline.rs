@@ -352,8 +352,8 @@ fn seventeen_days_of_a_small_team() {
     // Day 12: a server is reinstalled overnight.
     hosts.replace(1).unwrap();
     assert_output_contains(
-        &team.run_in_clone(&["drift"]).expect_exit(0),
-        &["no recorded state for web-2", "Drift: none on 2 hosts. Not known for 1 host."],
+        &team.run_in_clone(&["drift"]).expect_exit(2),
+        &["web-2: has no record of an apply", "on 2 hosts. Not known for 1 host."],
     );
     team.plan_and_apply(&["+ file /srv/motd", "no changes: web-1, data-1"]);
 

@@ -19,6 +19,7 @@ use no_log::hide_change;
 use plan::calls::Call;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
 use protocol::change::Change;
+use protocol::outcome::FailureCause;
 use protocol::url_passwords;
 use protocol::value::{Map, Value, private_keys, python_lines};
 use std::sync::Arc;
@@ -30,6 +31,9 @@ pub(crate) const CENSORED: &str =
 
 /// The placeholder for a hidden message.
 const HIDDEN_MESSAGE: &str = "(hidden: `no_log: true`)";
+/// Replaces the message of a hidden task that needs a decision, which may name a secret path.
+const HIDDEN_DECISION_MESSAGE: &str = "an earlier run has begun or completed this command, so it is \
+                                       not repeated; `no_log` hides the details";
 
 /// The result of a task or loop item, after `changed_when` and `failed_when` have been applied.
 #[derive(Debug, Clone)]
@@ -39,6 +43,8 @@ pub(crate) struct TaskOutcome {
     pub(crate) ignored: bool,
     /// True for a failure that `ignore_errors` does not apply to.
     pub(crate) cannot_be_ignored: bool,
+    /// True if the host refused to repeat or skip a command. The hint then has no secrets.
+    pub(crate) needs_decision: bool,
     /// True if this combines the results of all items of a loop.
     pub(crate) is_loop_result: bool,
     /// True if the task itself has an error, such as a bad template or argument. `failed_when`
@@ -109,6 +115,7 @@ impl TaskOutcome {
             changed: Changed::No,
             ignored: false,
             cannot_be_ignored: false,
+            needs_decision: false,
             is_loop_result: false,
             is_task_error: false,
             value,
@@ -256,7 +263,7 @@ impl TaskOutcome {
     /// and the like to the registered value. `register` labels that value if it is wholly unknown.
     pub(crate) fn of(result: ActionResult, register: &str) -> TaskOutcome {
         let ActionResult {
-            cause: _,
+            cause,
             status,
             changed,
             mut returns,
@@ -362,6 +369,7 @@ impl TaskOutcome {
             is_replayed: resumed_step.is_some_and(|earlier| earlier.finished) && changes_nothing,
             ignored: false,
             cannot_be_ignored: false,
+            needs_decision: cause == Some(FailureCause::NeedsDecision),
             is_loop_result: false,
         }
     }
@@ -531,9 +539,17 @@ impl TaskOutcome {
             .iter_mut()
             .for_each(|change| *change = hide_change(change, Value::into_secret));
         self.unreported = self.redacted_unreported().collect();
-        self.message = self.message.take().map(|_| HIDDEN_MESSAGE.into());
-        (self.hint, self.problem, self.last_result) = (None, None, None);
+        (self.message, self.hint) = self.hidden_message_and_hint();
+        (self.problem, self.last_result) = (None, None);
         self.warnings.clear();
+    }
+
+    /// Returns what may be shown of a hidden task's failure.
+    fn hidden_message_and_hint(&self) -> (Option<String>, Option<String>) {
+        if self.needs_decision {
+            return (Some(HIDDEN_DECISION_MESSAGE.into()), self.hint.clone());
+        }
+        (self.message.as_ref().map(|_| HIDDEN_MESSAGE.into()), None)
     }
 
     /// Returns an item's changes for the loop's combined result. If that result is not hidden, only
@@ -575,6 +591,7 @@ impl TaskOutcome {
                 .map(|change| redact_origin(&hide_change(change, |_| REDACTED.into())))
                 .collect()
         };
+        let (hidden_message, hidden_hint) = self.hidden_message_and_hint();
         disclosure::without_private_keys(TaskResult {
             status: self.status,
             changed: if self.is_replayed { Changed::No } else { self.changed },
@@ -588,14 +605,14 @@ impl TaskOutcome {
             seals: Vec::new(),
             value: if hidden { censored() } else { self.value.redacted() },
             message: if hidden {
-                self.message.as_ref().map(|_| HIDDEN_MESSAGE.into())
+                hidden_message
             } else {
                 let parts = self.message.iter().chain(&self.last_result);
                 parts
                     .map(|part| hidden_names::redact_hidden_names(part))
                     .reduce(|message, last_result| format!("{message}\n{last_result}"))
             },
-            hint: if hidden { None } else { self.hint.clone() },
+            hint: if hidden { hidden_hint } else { self.hint.clone() },
             problem: if hidden { None } else { self.problem.clone() },
             warnings: if hidden { Vec::new() } else { self.warnings.clone() },
             delegate: self.delegate.clone(),

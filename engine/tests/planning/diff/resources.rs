@@ -138,14 +138,14 @@ fn a_database_that_moves_to_another_server_is_a_change() {
 }
 
 #[test]
-fn every_command_warns_once_about_an_unknown_kind() {
+fn every_command_refuses_a_mistyped_kind() {
     let site = playbook("\n    - copy: {dest: '{{ playbook_dir }}/.note', content: text}");
     let rules = "engine_protect: [postgresql_db shop]";
     let project = repository(&[("site.yaml", &site), ("group_vars/db.yaml", rules)]);
     for command in
         ["check site.yaml", "diff --base HEAD", "plan", "apply --yes", "apply --fail-on remove"]
     {
-        let output = project.run(0, &format!("{command} -i hosts.yaml"));
+        let output = project.run(1, &format!("{command} -i hosts.yaml"));
         let count = output.matches("did you mean `database shop`?").count();
         assert_eq!(count, 1, "{command}: {output}");
     }

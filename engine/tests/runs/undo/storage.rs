@@ -71,7 +71,7 @@ fn copies_and_output_of_a_secret_file_are_not_stored() {
             "{copy: {dest: '{{ root }}/conf', content: hidden-token}, no_log: true}",
             "{command: 'cp {{ root }}/conf {{ root }}/copy'}",
             "{file: {path: '{{ root }}/copy', state: absent}}",
-            "{command: 'cat {{ root }}/conf', register: shown}",
+            "{command: 'cat {{ root }}/conf', register: shown, changed_when: false}",
             "{shell: 'echo once >>{{ root }}/log'}",
             "{assert: {that: [\"(playbook_dir ~ '/ready') is file\", shown.stdout | length == 12]}}",
         ];

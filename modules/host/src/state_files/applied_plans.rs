@@ -13,7 +13,7 @@ const MAX_PLANS: usize = 200;
 struct AppliedPlan {
     /// The plan's ID.
     plan: String,
-    /// The run that applied it.
+    /// The run that completed it, or else the one that began it.
     run: String,
     /// When it was applied.
     #[serde(rename = "when")]
@@ -72,24 +72,22 @@ pub fn find(plan: &str) -> Result<Option<AppliedPlanRecord>, String> {
     let Some(file) = store::state_file_path("plans.json") else { return Ok(None) };
     let plans: Vec<AppliedPlan> = store::read(&file)?;
     let found = plans.into_iter().find(|applied| applied.plan == plan);
-    Ok(found.map(|AppliedPlan { applied_at, applied_by, is_complete, .. }| AppliedPlanRecord {
-        when: applied_at,
-        by: applied_by,
-        whole: is_complete,
+    Ok(found.map(|AppliedPlan { run, applied_at, applied_by, is_complete, .. }| {
+        AppliedPlanRecord { run, when: applied_at, by: applied_by, whole: is_complete }
     }))
 }
 
-/// Records that a plan was applied completely, on all of its hosts.
+/// Records that `run` has completed a plan, on all of its hosts.
 ///
 /// # Errors
 /// Returns the path and the reason if the file cannot be written.
-pub fn mark_fully_applied(plan: &str) -> Result<(), String> {
+pub fn mark_fully_applied(plan: &str, run: &str) -> Result<(), String> {
     let Some(file) = store::state_file_path("plans.json") else { return Ok(()) };
     let write = |plans: &mut Vec<AppliedPlan>| {
         plans
             .iter_mut()
             .filter(|applied| applied.plan == plan)
-            .for_each(|applied| applied.is_complete = true)
+            .for_each(|applied| (applied.run, applied.is_complete) = (run.into(), true))
     };
     store::edit(&file, write, Vec::is_empty)
 }

@@ -160,21 +160,21 @@ impl Run {
         })
     }
 
-    /// Says why a host may no longer have the end state of the project's run that `began` at this time.
+    /// Says why a host may no longer have the end state of a plan that was applied to it.
     /// Returns `None` if it still has it.
     pub(crate) async fn change_since(
         &self,
         host: &str,
-        began: &str,
+        applied: &protocol::wire::AppliedPlanRecord,
     ) -> Result<Option<&'static str>> {
         let HostDrift { record, reports, has_unread_ledger, .. } =
             self.read_host_drift(host, self.options.project.as_deref()).await?;
         let mut runs = record.generations();
         runs.retain(|run| self.relation_to(&record, run) == Relation::Own);
-        // The plan may itself be an undo, and other runs may start in the same second.
-        let own = runs.iter().position(|run| run.began == began);
+        // The plan may itself be an undo. A run without changes may have no entry.
+        let own = runs.iter().position(|run| run.id == applied.run);
         let is_later =
-            |position: usize| own.map_or(*runs[position].began >= *began, |own| position > own);
+            |position: usize| own.map_or(runs[position].began > applied.when, |own| position > own);
         let later = || (0..runs.len()).filter(|position| is_later(*position)).map(|it| runs[it]);
         Ok(if later().any(|run| run.is_undo || run.is_destroy) {
             Some("has had an undo or a destroy since")

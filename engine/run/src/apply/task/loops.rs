@@ -376,6 +376,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         changed,
         ignored,
         cannot_be_ignored: false,
+        needs_decision: false,
         is_loop_result: true,
         notified_handlers,
         quiet: false,

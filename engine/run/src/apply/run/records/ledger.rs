@@ -247,7 +247,7 @@ impl Run {
         let find_change =
             async |host: &str, plan_use: &Result<Option<AppliedPlanRecord>, Box<Diagnostic>>| {
                 match plan_use.clone()? {
-                    Some(plan_use) => Box::pin(self.change_since(host, &plan_use.when)).await,
+                    Some(plan_use) => Box::pin(self.change_since(host, &plan_use)).await,
                     None => Ok(Some("has no record of it")),
                 }
             };
@@ -412,7 +412,10 @@ impl Run {
             let finish = async |host: &str| {
                 let (connection, _) = self.connection_and_user(host).ok()?;
                 // If this fails, applying the plan again is still refused.
-                self.remotes.mark_plan_applied(&connection, &plan_id).await.ok()
+                self.remotes
+                    .mark_plan_applied(&connection, &plan_id, &self.records.started.id)
+                    .await
+                    .ok()
             };
             futures::future::join_all(hosts.iter().map(|(host, ..)| finish(host))).await;
         })
