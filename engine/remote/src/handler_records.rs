@@ -41,12 +41,7 @@ impl Remotes {
 
     /// Makes this run responsible for clearing a leftover handler.
     pub fn take_over_handler(&self, handler: &PendingHandler) {
-        self.shared.pending_handlers.set_leftover(handler, false);
-    }
-
-    /// Reverts `take_over_handler`.
-    pub fn give_back_handler(&self, handler: &PendingHandler) {
-        self.shared.pending_handlers.set_leftover(handler, true);
+        self.shared.pending_handlers.take_over(handler);
     }
 
     /// Records on a host that the handlers of these names have run. Keeps the leftovers that this run

@@ -135,11 +135,11 @@ impl Host {
         }
         request.announces_change = request.is_live() && self.must_announce_change(shared, &agent);
         // These handlers become pending if the request changes something.
-        shared.pending_handlers.record(&agent, &request.notifications.handlers);
+        shared.pending_handlers.record(&agent, &request.notifications.pending());
         if request.is_live()
             && (request.step.is_some()
                 || request.recording.task.is_some()
-                || !request.notifications.handlers.is_empty())
+                || !request.notifications.is_empty())
         {
             shared.logins.record(&agent, &self.connection, user);
         }

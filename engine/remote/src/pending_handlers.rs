@@ -149,13 +149,13 @@ impl PendingHandlers {
         self.lock().has_loss
     }
 
-    /// Treats a leftover as if this run had notified it, or with `is_leftover` as a leftover again.
-    pub(crate) fn set_leftover(&self, handler: &PendingHandler, is_leftover: bool) {
+    /// Treats a leftover as if this run had notified it.
+    pub(crate) fn take_over(&self, handler: &PendingHandler) {
         let mut state = self.lock();
         let by_name = state.plays.get_mut(&(handler.host.clone(), handler.play.clone()));
         let entries = by_name.and_then(|names| names.get_mut(&handler.handler));
         for entry in entries.into_iter().flatten().filter(|entry| entry.handler == *handler) {
-            entry.is_leftover = is_leftover;
+            entry.is_leftover = false;
         }
     }
 

@@ -4,6 +4,7 @@ pub mod check;
 pub mod compile;
 pub mod dag;
 pub mod dependencies;
+pub(crate) mod dependents;
 pub mod draw;
 pub mod scheduler;
 pub mod tags;

@@ -29,6 +29,7 @@ use plan::unreported::Unreported;
 use report::plan::overview::Overview;
 use report::plan::text;
 use report::plan::text::Style;
+use run::apply::RunId;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -118,6 +119,9 @@ pub(super) struct Apply {
     /// True if the apply runs as part of another command.
     #[arg(skip)]
     is_nested: bool,
+    /// The ID that has been printed, until a run uses it.
+    #[arg(skip)]
+    run_id: std::sync::Mutex<Option<RunId>>,
 }
 
 impl Apply {
@@ -147,6 +151,7 @@ impl Apply {
             prune: PruneOptions::default(),
             profile: ProfileOptions::default(),
             is_nested: true,
+            run_id: Default::default(),
         }
     }
 
@@ -158,6 +163,12 @@ impl Apply {
 
     pub(super) fn run(&self) -> CommandResult {
         let started = std::time::SystemTime::now();
+        if !self.check && !self.is_nested {
+            // A rollback job needs the ID even if the apply fails before its first task.
+            let id = RunId::generate();
+            eprint(&format!("Run {}\n", id.as_str()));
+            *language::locks::lock(&self.run_id) = Some(id);
+        }
         let (key, outcome) = match self.plan_file()? {
             Some(path) => {
                 // Applying the plan enters the directory to which its inventory paths are relative.

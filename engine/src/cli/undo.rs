@@ -1,6 +1,7 @@
 //! `engine undo`: reverts applies from the undo data on the hosts.
 
 use super::apply::{Apply, attempts};
+use super::confirm::ask_confirmation;
 use super::confirm::confirm_plan;
 use super::exit::{CommandResult, print_errors};
 use super::plan::{run_exit_code, run_plan, saved_message, without_repeated_failures};
@@ -13,6 +14,7 @@ use plan::document::{PlanDocument, UndoSummary};
 use plan::fingerprint::Fingerprinter;
 use plan::hidden_values::HiddenValues;
 use report::plan::text::{self, Style};
+use run::apply::UndoOptions;
 use run::apply::{HostExit, Run, UndoScope as Scope, UndoTarget};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -32,7 +34,8 @@ Examples:
 ///
 /// Shows a plan, asks for confirmation, and then restores files, services, accounts, cron jobs,
 /// mounts, kernel parameters and firewall rules from the undo data on the hosts. Anything that has
-/// changed since is left alone. No task or handler runs.
+/// changed since is left alone. A rolling update is reverted in waves, each followed by the playbook's
+/// checks that only read. No other task or handler runs.
 ///
 /// After failed applies, it returns to the last successful one. To restore files with secrets, pass
 /// the vault password of the apply.
@@ -54,6 +57,16 @@ pub(super) struct Undo {
     /// history`
     #[arg(long, value_name = "RUN")]
     to: Option<String>,
+    /// Undo the apply that printed this ID, or nothing if it changed nothing. `--yes` needs this if
+    /// another controller made the last apply
+    #[arg(long, value_name = "ID", conflicts_with = "to")]
+    run: Option<String>,
+    /// Also restore revoked access, and secrets that no longer match a server's password (dangerous)
+    #[arg(long)]
+    restore_revoked: bool,
+    /// Revert all waves, although the undo cannot repeat some of the playbook's checks
+    #[arg(long = "continue")]
+    continues_unchecked: bool,
     /// Also uninstall the packages that the runs installed
     #[arg(long)]
     remove_packages: bool,
@@ -113,15 +126,28 @@ impl Undo {
         {
             return Ok(EXIT_REJECTED);
         }
-        let target = self.to.clone().map_or(UndoTarget::LastApply, UndoTarget::After);
+        let target = self
+            .to
+            .clone()
+            .map(UndoTarget::After)
+            .or(self.run.clone().map(UndoTarget::Apply))
+            .unwrap_or(UndoTarget::LastApply);
         let failure = attempts::key_of_session(&session)
-            .filter(|_| self.to.is_none())
+            .filter(|_| target == UndoTarget::LastApply)
             .map_or(Ok(None), |key| key.last_failure())
             .map_err(|why| {
                 vec![Diagnostic::input(why).hint("delete that file, or pass `--to RUN`")]
             })?;
-        let scope =
-            Arc::new(Scope::new(hosts, target, self.remove_packages).after_failure(failure));
+        let new_scope = |restores_revoked| {
+            let options = UndoOptions {
+                removes_packages: self.remove_packages,
+                restores_revoked,
+                continues_unchecked: self.continues_unchecked,
+                requires_own_run: self.yes && self.may_change_hosts(),
+            };
+            Arc::new(Scope::new(hosts.clone(), target.clone(), options).after_failure(failure))
+        };
+        let mut scope = new_scope(self.restore_revoked);
         session.set_undo(scope.clone());
         session.set_lock_timeout(self.lock_timeout);
         if let Some(path) = &self.out {
@@ -147,9 +173,14 @@ impl Undo {
             return Ok(exit_code);
         }
         session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
-        let undo_plan = plan_and_print(&session, &scope)?;
+        let mut undo_plan = plan_and_print(&session, &scope)?;
         if self.check {
             return Ok(undo_plan.exit_code);
+        }
+        if self.confirm_revoked(&scope.take_revoked()) {
+            scope = new_scope(true);
+            session.set_undo(scope.clone());
+            undo_plan = plan_and_print(&session, &scope)?;
         }
         if !undo_plan.document.plan.totals().has_work() {
             return Ok(exit_code(undo_plan.exit_code, &undo_plan.summary));
@@ -175,6 +206,16 @@ impl Undo {
     /// Returns true unless `--check` or `--out` makes this only a plan.
     pub(super) fn may_change_hosts(&self) -> bool {
         !self.check && self.out.is_none()
+    }
+
+    /// Asks whether to restore these revocations and secrets too. Without a terminal, they stay.
+    fn confirm_revoked(&self, revoked: &[String]) -> bool {
+        if self.yes || revoked.is_empty() || Terminal::open().is_none() {
+            return false;
+        }
+        let list =
+            format_section("This revoked access and these old secrets are not restored:", revoked);
+        ask_confirmation(&format!("{list}Add them to the plan?"))
     }
 
     /// Returns true if `--yes` is given or the user confirms the plan.
@@ -302,7 +343,8 @@ impl UndoOnFailure {
         let mut session = session.clone();
         session.limit_to(&hosts);
         let target = UndoTarget::Runs(vec![run.undo_id().to_owned()]);
-        let scope = Arc::new(Scope::new(hosts, target, false).unattended_after(run));
+        let scope =
+            Arc::new(Scope::new(hosts, target, UndoOptions::default()).unattended_after(run));
         session.set_undo(scope.clone());
         let outcome = saved::random_key().and_then(|key| {
             session.set_fingerprinter(Arc::new(Fingerprinter::ephemeral(key)));

@@ -264,13 +264,23 @@ impl Host {
 
     /// Writes the task's pending handlers to disk, once. Writes nothing in a plan.
     pub(crate) fn persist_pending_handlers(&mut self) {
-        let Notifications { handlers, notifier, owner, are_recorded } = &self.run.notifications;
-        if !self.live || handlers.is_empty() || *are_recorded || self.task.has_recorded_handlers {
+        let notifications = &self.run.notifications;
+        let Notifications { notifier, owner, are_recorded, .. } = notifications;
+        if !self.live
+            || notifications.is_empty()
+            || *are_recorded
+            || self.task.has_recorded_handlers
+        {
             return;
         }
         self.task.has_recorded_handlers = true;
         let written = pending_handlers::file_path().map(|file| {
-            pending_handlers::add(&file, handlers, notifier.as_ref(), owner.as_deref())
+            pending_handlers::add(
+                &file,
+                &notifications.pending(),
+                notifier.as_ref(),
+                owner.as_deref(),
+            )
         });
         if let Some(Err(why)) = written {
             self.warn(format!(

@@ -89,6 +89,8 @@ pub struct ModuleTraits {
     pub writes_companion_files: bool,
     /// It can write files on the controller, even if the task runs on another host.
     pub writes_controller_files: bool,
+    /// What it changes is the content of files, so the tasks that depend on that change can be repeated.
+    pub writes_file_content: bool,
     /// It can create files that its arguments do not name.
     pub writes_unnamed_files: bool,
     /// It stores a secret argument in a form that its changes do not show. The apply of a plan therefore
@@ -172,6 +174,7 @@ impl ModuleTraits {
         uploads_src: false,
         writes_companion_files: false,
         writes_controller_files: false,
+        writes_file_content: false,
         writes_unnamed_files: false,
         changes_omit_secrets: false,
         defines_systemd_unit: false,

@@ -21,7 +21,7 @@ fn a_setting_that_sshd_reads_at_boot_is_kept_only_if_it_allows_logins() {
     let tasks = sshd_setting("AllowUsers nobody") + "    - wait_for_connection:\n" + REBOOT;
     let output = host.engine(&["apply", "--yes"], &tasks).expect_exit(3).printed();
     assert!(output.contains("restored: file /etc/ssh/sshd_config.d/new.conf"), "{output}");
-    assert_eq!(host.sh("cat /etc/ssh/sshd_config.d/new.conf"), "LoginGraceTime 50\n");
+    assert_eq!(host.sh("cat /etc/ssh/sshd_config.d/new.conf"), "LoginGraceTime 50");
     assert_eq!(host.sh("find /etc/systemd -name 'engine-boot-guard*'"), "");
 }
 

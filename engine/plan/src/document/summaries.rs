@@ -45,6 +45,12 @@ pub struct UndoSummary {
     pub keeps_successes: bool,
     /// `--remove-packages`.
     pub removes_packages: bool,
+    /// `--restore-revoked`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub restores_revoked: bool,
+    /// `--continue`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub continues_unchecked: bool,
     /// Descriptions of what is not undone. Each starts with its hosts.
     #[serde(rename = "remains")]
     pub unrestored: Vec<String>,

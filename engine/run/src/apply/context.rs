@@ -17,6 +17,7 @@ mod switches;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
+use crate::apply::run::records::wave_checks::NotedChecks;
 use crate::apply::run::redaction::Redactor;
 use crate::declarations::Declaration;
 use crate::graph::{Context, Step};
@@ -81,6 +82,8 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) was_refused: AtomicBool,
     /// The read-only requests that the task sent before its turn.
     pub(crate) probes: Probes,
+    /// In a rolling update, the checks that the task has made. They are stored once it is committed.
+    pub(crate) wave_checks: std::sync::Mutex<NotedChecks>,
     /// In an offline run, what the task declares. It is collected once the task is committed.
     pub(crate) declarations: std::sync::Mutex<Vec<Declaration>>,
 }
@@ -160,6 +163,7 @@ impl<'a> TaskContext<'a> {
             items_run_sequentially: AtomicBool::new(false),
             was_refused: AtomicBool::new(false),
             probes: Probes::default(),
+            wave_checks: std::sync::Mutex::default(),
             declarations: std::sync::Mutex::default(),
         }
     }

@@ -24,6 +24,7 @@ pub(crate) mod subject;
 pub(crate) mod synchronized_files;
 pub(crate) mod target;
 pub(crate) mod throttle;
+pub(crate) mod wave_checks;
 
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::{ActionResult, result_from_response};

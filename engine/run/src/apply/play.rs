@@ -545,7 +545,7 @@ fn compile_batch(
         play_number: occurrence.number,
         failed_earlier,
         group_wave,
-        inherited_handlers: Mutex::default(),
+        dependent_tasks: Mutex::default(),
         included_handlers: Mutex::default(),
         unstored_handlers: Mutex::default(),
         outline: Mutex::new(PlayOutline::new(&expansion.steps)),

@@ -57,6 +57,7 @@ use pruning::Pruning;
 use python_libraries::PythonLibraries;
 use records::RunRecords;
 use records::commit::CommitLookup;
+use records::ledger::RunId;
 use remote::Remotes;
 use replayed_checks::ReplayedChecks;
 use rules::RunRules;
@@ -203,11 +204,12 @@ pub fn new_run(parts: RunParts) -> Arc<Run> {
         mode: parts.mode,
         selection: SelectionState::new(parts.options.start_at.clone()),
 
+        records: RunRecords::start(parts.options.run_id.clone().unwrap_or_else(RunId::generate)),
         options: parts.options,
         progress: Progress::default(),
         queues: HostQueues::default(),
         package_tasks: PackageTasks::default(),
-        records: RunRecords::start(),
+
         replayed_checks: ReplayedChecks::default(),
         rules: RunRules::default(),
         originals: originals::OriginalsState::default(),

@@ -2,6 +2,7 @@
 
 mod check_mode_dependence;
 mod conditional;
+mod dependents;
 mod expected_results;
 mod failed_task;
 pub(crate) mod failure;
@@ -164,10 +165,13 @@ async fn run_and_commit(
         }
         return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() });
     }
-    let outcome = offline::finish_task(&ctx, ctx.fail_if_unknown(outcome));
+    let mut outcome = offline::finish_task(&ctx, ctx.fail_if_unknown(outcome));
     if outcome.is_failure() {
         // Other hosts can observe any failure, through `ansible_play_hosts`.
         slot.wait_for_turn().await;
+    }
+    if dependents::is_involved(&ctx) {
+        Box::pin(dependents::before_registering(&ctx, step, &mut outcome)).await;
     }
     let status = outcome.status;
     if !step.is_include() {
@@ -189,11 +193,16 @@ async fn run_and_commit(
         && outcome.changed == Changed::No
         && task.changed_when.is_some()
         && ctx.may_notify();
+    if let Some(dependents) =
+        ctx.dependents().filter(|_| outcome.changed == Changed::No && task.changed_when.is_some())
+        && !batch.open_changes(host).contains(&dependents.name)
+    {
+        // The host has recorded them for a change that `changed_when` denies.
+        Box::pin(batch.withdraw_notifications(run, host, vec![dependents.name.clone()])).await;
+    }
     let elapsed = run.progress.record_task_duration(host, started);
     health_checks::record_task(&ctx, step, &outcome);
-    if run.mode.is_apply() && health_checks::has_waited(&ctx, step, &outcome) {
-        run.records.waits.record(batch, host, elapsed);
-    }
+    health_checks::record_for_undo(&ctx, step, &outcome);
     if run.mode.is_apply() && batch.has_serial() {
         Box::pin(abandoned_waves::record_task(&ctx, step, &outcome)).await;
     }

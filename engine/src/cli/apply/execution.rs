@@ -63,7 +63,10 @@ impl Apply {
         if guard.is_some() {
             language::files::pinned::pin();
         }
-        let run = session.new_guarded_run(true, Arc::new(Observers(observers)), &callback_guard)?;
+        let mut announced = session.clone();
+        announced.set_run_id(language::locks::lock(&self.run_id).take());
+        let run =
+            announced.new_guarded_run(true, Arc::new(Observers(observers)), &callback_guard)?;
         if let Some(listeners) = &listeners {
             listeners.set_host_patterns(host_patterns(&run, &session.playbooks));
         }

@@ -353,6 +353,11 @@ impl Session {
         self.run_options.prompts.covers = false;
     }
 
+    /// Sets the ID of the one run that this session makes next.
+    pub(crate) fn set_run_id(&mut self, id: Option<run::apply::RunId>) {
+        self.run_options.run_id = id;
+    }
+
     /// Includes the tasks tagged `never`, unless the user has selected tags.
     pub(crate) fn select_all_tags_by_default(&mut self) {
         if self.playbook.tags.is_empty() {

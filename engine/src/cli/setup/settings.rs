@@ -148,6 +148,7 @@ pub(super) fn resolve_run_options(
         clone_id: None,
         playbook: None,
         saved_plan: None,
+        run_id: None,
         command_line: None,
         taken_over_run: None,
         destroy: None,

@@ -154,6 +154,9 @@ pub struct Notifications {
     /// The handlers that this task notifies. They are recorded before its first change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub handlers: Vec<PendingHandler>,
+    /// The later tasks that depend on a change by this one. They are recorded like a handler.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dependents: Option<Box<PendingHandler>>,
     /// The task to store with those handlers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notifier: Option<Notifier>,
@@ -164,6 +167,18 @@ pub struct Notifications {
     /// since, so the job must not record them again.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub are_recorded: bool,
+}
+
+impl Notifications {
+    /// Returns everything that becomes pending.
+    pub fn pending(&self) -> Vec<PendingHandler> {
+        self.handlers.iter().chain(self.dependents.as_deref()).cloned().collect()
+    }
+
+    /// Returns true if nothing becomes pending.
+    pub fn is_empty(&self) -> bool {
+        self.handlers.is_empty() && self.dependents.is_none()
+    }
 }
 
 /// What a host must not store or show of a task.

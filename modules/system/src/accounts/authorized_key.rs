@@ -50,7 +50,7 @@ module! {
     name: "authorized_key", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines except "key",
-    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    traits: [writes_file_content, writes_companion_files, removal_argument = Some(("state", "absent"))],
     resources: |task| {
         let file = task
             .resources(Kind::File, "{path}")

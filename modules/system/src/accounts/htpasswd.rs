@@ -45,7 +45,7 @@ module! {
     name: "htpasswd", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    traits: [changes_omit_secrets, writes_companion_files, removal_argument = Some(("state", "absent"))],
+    traits: [writes_file_content, changes_omit_secrets, writes_companion_files, removal_argument = Some(("state", "absent"))],
     resources: |task| task.resources(Kind::File, "{path}").part("password", "of {name}"),
     doc: "Manages users in a web server password file. A password that matches the existing hash \
           is not hashed again.",

@@ -47,7 +47,7 @@ module! {
     name: "sudoers", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    traits: [owns_files],
+    traits: [writes_file_content, owns_files],
     resources: |task| task.resources(Kind::File, "{sudoers_path=/etc/sudoers.d}/{name}"),
     doc: "Manages sudo rules, one file per rule. Each rule is checked with `visudo` before it is \
           written.",

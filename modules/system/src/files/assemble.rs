@@ -39,6 +39,7 @@ contract::module! {
     name: "assemble", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     traits: [
+        writes_file_content,
         ignores_home_variable,
         manages_paths,
         owns_files,

@@ -118,6 +118,7 @@ contract::module! {
     name: "copy", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     traits: [
+        writes_file_content,
         completed_on_controller,
         diff_is_list,
         fills_directory,

@@ -39,7 +39,7 @@ contract::module! {
     name: "known_hosts", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    traits: [writes_file_content, writes_companion_files, removal_argument = Some(("state", "absent"))],
     resources: |task| {
         task.resources(Kind::File, "{path=~/.ssh/known_hosts}").entry("host key", "of {name}")
     },

@@ -70,6 +70,7 @@ contract::module! {
     foresight: Declares,
     inspect: warn_about_unquoted_version,
     traits: [
+        writes_file_content,
         completed_on_controller,
         downloads_content,
         keeps_large_predecessor,

@@ -69,7 +69,7 @@ contract::arguments! {
 contract::module! {
     name: "get_url", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
-    traits: [downloads_content, manages_paths, owns_files, sets_whole_content],
+    traits: [writes_file_content, downloads_content, manages_paths, owns_files, sets_whole_content],
     doc: "Downloads a file to the host, verifies its checksum and moves it into place atomically.",
     examples: [r#"{"url": "file:///etc/passwd", "dest": "/scratch/passwd", "mode": "0600"}"#],
 }

@@ -3,6 +3,7 @@
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::defaults::module_defaults;
 use crate::apply::module::arguments::{before_2_19, not_a_dictionary};
+use crate::apply::module::wave_checks;
 use crate::apply::outcome::QUIET_KEY;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::vars::HostScope;
@@ -52,6 +53,7 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
         }
     }
     let conditions = conditions(ctx, that, scope)?;
+    wave_checks::note_assertion(ctx, scope, &conditions);
     for condition in &conditions {
         match ctx.run.templates.evaluate_condition(condition, &template_scope)? {
             Condition::True => {}

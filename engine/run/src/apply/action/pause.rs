@@ -2,6 +2,7 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::context::duration::checked_duration;
+use crate::apply::module::wave_checks;
 use crate::apply::outcome::action_result::ActionResult;
 use language::diagnostic::Result;
 use plan::event::Event;
@@ -28,6 +29,7 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
     if !ctx.run.mode.is_apply() {
         return Ok(ActionResult::ok(returns));
     }
+    wave_checks::note_pause(ctx, seconds);
     let started = std::time::Instant::now();
     let echo = args.get("echo").is_none_or(|echo| bool::from_value(echo).unwrap_or(true));
     let mut answer = String::new();

@@ -1,6 +1,7 @@
 //! The handlers that a task notifies.
 
 use super::TaskContext;
+use crate::apply::run::batch::dependents::Dependents;
 use crate::vars::HostScope;
 use language::diagnostic::Result;
 use language::locks::lock;
@@ -55,7 +56,7 @@ impl TaskContext<'_> {
 
     /// Makes the host store this task and its owner with the request's pending handlers.
     pub(crate) fn attach_notifier(&self, request: &mut Request) {
-        if request.notifications.handlers.is_empty() {
+        if request.notifications.is_empty() {
             return;
         }
         request.notifications.owner = self.run.handler_owner();
@@ -73,32 +74,47 @@ impl TaskContext<'_> {
         scope: &HostScope,
         is_journalled: bool,
     ) -> Vec<PendingHandler> {
-        let changes_nothing = self
-            .task
-            .changed_when
-            .as_ref()
-            .is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-        if !self.run.mode.is_apply()
-            || !self.run.options.records_pending_handlers
-            || changes_nothing
-        {
+        if !self.records_pending_work() {
             return Vec::new();
         }
         // A name that is still unknown is added after the task has run. If the run is interrupted
         // before then, that notification is lost.
-        let names =
-            self.notified_handlers(scope).unwrap_or_default().into_iter().map(|(name, _)| name);
-        // A resumed run does not replay a step that is not journalled, so the record must not have
-        // the run's ID. It must still differ from the records of other runs, which may have other
-        // owners.
-        let run = self.run.journal_run_id();
-        let run = if is_journalled { run.to_owned() } else { format!("{run}-unjournalled") };
-        let to_pending = |handler| PendingHandler {
-            host: self.host.to_string(),
+        let names = self.notified_handlers(scope).unwrap_or_default().into_iter();
+        names.map(|(name, _)| self.to_pending(name, self.notifying_run(is_journalled))).collect()
+    }
+
+    /// Like `handlers_to_record`, for the tasks that depend on a change by this one.
+    pub(crate) fn dependents_to_record(&self, is_journalled: bool) -> Option<Box<PendingHandler>> {
+        let name = self.dependents().filter(|_| self.records_pending_work())?.name.clone();
+        Some(Box::new(self.to_pending(name, self.notifying_run(is_journalled))))
+    }
+
+    /// Returns the later tasks that run if this one reports a change.
+    pub(crate) fn dependents(&self) -> Option<Arc<Dependents>> {
+        self.task.register.as_ref().filter(|_| self.run.options.records_pending_handlers)?;
+        self.batch.dependents_of(self.host, self.task_info.id)
+    }
+
+    pub(crate) fn to_pending(&self, handler: String, run: String) -> PendingHandler {
+        PendingHandler {
+            host: self.host.to_owned(),
             play: self.batch.instance.name.clone(),
             handler,
-            run: run.clone(),
-        };
-        names.map(to_pending).collect()
+            run,
+        }
+    }
+
+    fn records_pending_work(&self) -> bool {
+        let changed_when = self.task.changed_when.as_ref();
+        self.run.mode.is_apply()
+            && self.run.options.records_pending_handlers
+            && !changed_when.is_some_and(|node| matches!(node.data(), Data::Bool(false)))
+    }
+
+    /// A resumed run does not replay a step that is not journalled, so the record must not have the
+    /// run's ID. It must still differ from the records of other runs, which may have other owners.
+    fn notifying_run(&self, is_journalled: bool) -> String {
+        let run = self.run.journal_run_id();
+        if is_journalled { run.to_owned() } else { format!("{run}-unjournalled") }
     }
 }

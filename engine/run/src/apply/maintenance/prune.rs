@@ -490,7 +490,11 @@ impl<'a> HostPruner<'a> {
     /// Records why a resource stays that nothing declares.
     fn record_leftover(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
         let is_requested = self.options.packages || !orphan.is_package();
-        if orphan.is_work_left(reason) && is_requested && !self.run.is_destroy() {
+        let is_work_left = orphan.is_work_left(reason) && is_requested;
+        if let Some(destroy) = &self.run.options.destroy {
+            destroy.is_incomplete.fetch_or(is_work_left, Ordering::Relaxed);
+        }
+        if is_work_left && !self.run.is_destroy() {
             let group = (redactor.redact_text(reason), orphan.is_adoptable());
             self.leftovers.entry(group).or_default().push(orphan.label.clone());
         } else {

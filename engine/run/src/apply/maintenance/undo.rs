@@ -1,6 +1,8 @@
-//! `engine undo`: reverts runs from the undo data on the hosts. No task or handler runs.
+//! `engine undo`: reverts runs from the undo data on the hosts. No handler runs, and of the tasks only
+//! the checks that end a wave.
 
 pub(super) mod access;
+mod checks;
 mod groups;
 mod health;
 mod histories;
@@ -21,6 +23,7 @@ use host::ledger::Query;
 use host::ledger::undo::{
     Assessment, Holds, Rollout, StepAnswer, StepContext, StepRequest, UndoStep,
 };
+use host::ledger::undo::{Caution, WaveChecks};
 use indexmap::{IndexMap, IndexSet};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::{lock, read};
@@ -46,6 +49,8 @@ struct HostUndo<'a> {
     history: &'a HostHistory,
     run_ids: &'a [String],
     rollout: Rollout,
+    /// The checks that follow its wave.
+    checks: WaveChecks,
     /// Set while the host is in a wave of a group.
     wave: Option<Box<protocol::wire::WaveSettings>>,
     protection: Protection,
@@ -143,6 +148,12 @@ impl Run {
             let note = "The last apply failed before it changed these hosts. To revert an earlier one, pass `--to RUN`.";
             lock(&undo.notes).push(note.to_owned());
         }
+        if target == UndoTarget::LastApply && undo.options.requires_own_run {
+            timeline::require_own_run(&histories, &runs, self.controller_id().as_deref())?;
+        }
+        if let (UndoTarget::Apply(id), []) = (&target, runs.as_slice()) {
+            lock(&undo.notes).push(format!("The run {id} has changed nothing on these hosts."));
+        }
         *lock(&undo.target) = UndoTarget::Runs(runs.clone());
 
         let mut irreversible = histories.iter().flat_map(|it| it.irreversible_changes(&runs));
@@ -150,7 +161,7 @@ impl Run {
             undo.keeps_new_password.store(true, Ordering::Relaxed);
         }
         self.list_omitted_hosts(undo, &histories, &runs);
-        if target == UndoTarget::LastApply {
+        if matches!(target, UndoTarget::LastApply | UndoTarget::Apply(_)) {
             timeline::require_no_later_sibling(&histories, &runs)?;
             lock(&undo.notes).extend(timeline::explain_selection(&histories, &runs));
         }
@@ -177,17 +188,20 @@ impl Run {
         for history in histories.iter().filter(|history| is_affected(history)) {
             self.progress.enter_play(&history.host);
             let runs = &host_runs[&history.host];
+            let checks = history.checks_before(runs);
+            self.records.wave_checks.restore(&history.host, &checks);
             host_undos.push(HostUndo {
                 run: self,
                 undo,
                 history,
                 run_ids: runs,
                 rollout: history.rollout(runs),
+                checks,
                 wave: None,
                 protection: self.protection(&history.host, None)?,
                 context: StepContext::new(
                     history.keys(self, runs),
-                    undo.removes_packages,
+                    undo.options.removes_packages,
                     self.options.undo_limits,
                 ),
                 logins: history.logins_with_changes(runs),
@@ -205,6 +219,15 @@ impl Run {
         };
         let peers = histories.iter().filter(is_peer).collect();
         let host_count = host_undos.len();
+        let repeated: IndexSet<&str> = host_undos
+            .iter()
+            .flat_map(|host| &host.checks.repeatable)
+            .map(|check| check.name.as_str())
+            .collect();
+        if !repeated.is_empty() {
+            let names = Vec::from_iter(repeated).join("`, `");
+            lock(&undo.notes).push(format!("After each wave, the undo repeats `{names}`."));
+        }
         let (others, stop_reason) =
             groups::revert(self, host_undos, &histories, &read_errors).await?;
         if host_count == 0 || !others.is_empty() || !read_errors.is_empty() {
@@ -242,7 +265,13 @@ impl<'a> HostUndo<'a> {
                 return None;
             }
         };
-        let holds = Holds::decide(&assessments);
+        let keeps_revocations = !self.undo.options.restores_revoked;
+        let keeps_secrets =
+            keeps_revocations && self.undo.keeps_new_password.load(Ordering::Relaxed);
+        let holds = Holds::decide(&assessments, Caution { keeps_revocations, keeps_secrets });
+        holds
+            .kept_out_of_caution()
+            .for_each(|label| self.undo.revoked.add(&self.history.host, label.clone()));
         self.context.hold(&holds);
         let unmounted = self.history.homes.iter().filter(|(_, home)| holds.unmounts(home));
         self.users_losing_home = unmounted.map(|(user, _)| user.as_str()).collect();
@@ -254,21 +283,10 @@ impl<'a> HostUndo<'a> {
 
     /// Returns false if no step may run.
     async fn assess(&mut self) -> bool {
-        if self.undo.is_unattended {
-            self.context.keep_revocations();
-        }
         let Some(holds) = self.find_holds().await else { return false };
-        let splits_secret = self.undo.keeps_new_password.load(Ordering::Relaxed)
-            && !holds.restored_secrets().is_empty();
-        if splits_secret {
-            let reason = "the previous secret would no longer match the changed password, so services may fail to log in";
-            let labels =
-                holds.restored_secrets().iter().map(|label| format!("the login in {label}"));
-            self.not_undone.entry(reason.to_owned()).or_default().extend(labels);
-        }
         if self.undo.is_unattended
             && (holds.is_partial()
-                || splits_secret
+                || holds.keeps_secret()
                 || self.history.lacks_data(self.run_ids)
                 || self.undo.unrecorded_hosts.contains(&self.history.host))
         {
@@ -338,7 +356,7 @@ impl<'a> HostUndo<'a> {
         .await;
         self.remove_new_users("remove new users").await;
         self.run_step_as_all_users("remove new groups", UndoStep::RemoveGroups).await;
-        let packages = UndoStep::RemovePackages(self.undo.removes_packages);
+        let packages = UndoStep::RemovePackages(self.undo.options.removes_packages);
         self.run_step_as_all_users("remove new packages", packages).await;
     }
 
@@ -356,7 +374,7 @@ impl<'a> HostUndo<'a> {
             ("start services before the unmount", UndoStep::StartServices(true)),
             (
                 "remove new packages before the unmount",
-                UndoStep::RemovePackages(self.undo.removes_packages),
+                UndoStep::RemovePackages(self.undo.options.removes_packages),
             ),
         ] {
             self.run_step_as_all_users(name, step).await;

@@ -56,6 +56,7 @@ pub(crate) async fn send_request(
     args: Map,
     display: &ContentDisplay,
 ) -> Result<Response> {
+    super::wave_checks::note_call(ctx, scope, target, module, &args);
     let step = journal::build_step(ctx, scope, module, &args)?;
     let executes_in_plan =
         ctx.run.mode.predicts_apply() && target.user.is_some() && may_change_host(ctx, scope)?;

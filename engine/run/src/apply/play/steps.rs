@@ -286,9 +286,6 @@ impl Batch {
         // With `force_handlers` or `always`, a handler can succeed on a failed host.
         let has_succeeded = status == Some(Status::Ok);
         for host in hosts.iter().filter(|host| has_succeeded || !run.progress.has_failed(host)) {
-            if status != Some(Status::Skipped) {
-                self.record_handler_ran(run, host, number);
-            }
             self.clear_pending_handler(run, host, number).await;
         }
     }

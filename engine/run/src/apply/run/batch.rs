@@ -1,5 +1,6 @@
 //! The runtime state of a play's batch: its hosts, handlers and failure rules.
 
+pub(crate) mod dependents;
 pub(crate) mod forced_handlers;
 pub(crate) mod handler_table;
 pub(crate) mod handlers;
@@ -48,7 +49,7 @@ pub(crate) struct Batch {
     /// Set if the availability of the play's members has decided the batch.
     pub(crate) group_wave: Option<GroupWave>,
     pub(crate) handlers: Mutex<HandlerTable>,
-    pub(crate) inherited_handlers: Mutex<leftover_handlers::InheritedHandlers>,
+    pub(crate) dependent_tasks: Mutex<dependents::DependentTasks>,
     /// By host and number, the handlers whose included tasks are running, with the hosts that they
     /// run for.
     pub(crate) included_handlers: Mutex<IncludedHandlers>,

@@ -28,7 +28,7 @@ impl DestroyScope {
         }
     }
 
-    /// Returns true if a host may have resources of the project that no ledger lists.
+    /// Returns true if work is left, or if a host may have resources of the project that no ledger lists.
     pub fn is_incomplete(&self) -> bool {
         self.is_incomplete.load(Ordering::Relaxed)
     }

@@ -17,11 +17,12 @@ pub(crate) mod takeover;
 mod takeover_inputs;
 pub(crate) mod undo;
 pub(crate) mod unfinished_tasks;
-mod waits;
+pub(crate) mod wave_checks;
 
 use former_names::FormerNames;
 use host::ledger::PartSummary;
 use journal::Journal;
+use ledger::RunId;
 use ledger::RunStart;
 use partial_plays::PartialPlays;
 use queries::LedgerUsage;
@@ -38,7 +39,7 @@ pub(crate) struct RunRecords {
     /// The steps that hosts record so that the run can be resumed.
     pub(crate) journal: Journal,
     keys: keys::KeyCache,
-    pub(crate) waits: waits::WaveWaits,
+    pub(crate) wave_checks: wave_checks::CheckLog,
     /// The hosts on which a change has left no undo data.
     unrecorded_hosts: Mutex<std::collections::HashSet<String>>,
     /// True if a task has replaced a password that an undo cannot restore.
@@ -63,12 +64,12 @@ pub(crate) struct RunRecords {
 
 impl RunRecords {
     /// Creates the records of a run that starts now.
-    pub(crate) fn start() -> RunRecords {
+    pub(crate) fn start(id: RunId) -> RunRecords {
         RunRecords {
-            started: RunStart::now(),
+            started: RunStart::now(id),
             journal: Journal::default(),
             keys: keys::KeyCache::default(),
-            waits: waits::WaveWaits::default(),
+            wave_checks: wave_checks::CheckLog::default(),
             unrecorded_hosts: Default::default(),
             has_changed_password: false.into(),
             heartbeat: tokio::sync::Mutex::default(),

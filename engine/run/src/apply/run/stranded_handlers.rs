@@ -8,15 +8,17 @@ use language::diagnostic::Diagnostic;
 use protocol::wire::{Notification, PendingHandler};
 use std::sync::atomic::Ordering;
 
+pub(crate) const RENAME_HINT: &str =
+    "apply once under the old names of the play and the handler, or do its work yourself";
+
 impl Run {
-    pub(crate) fn report_stranded_handler(&self, handler: &Notification, reason: &str) {
+    pub(crate) fn report_stranded_handler(&self, handler: &Notification, reason: &str, hint: &str) {
         self.pruning.has_undecided.store(true, Ordering::Relaxed);
         let PendingHandler { host, handler: name, .. } = &handler.pending;
-        let warning = Diagnostic::input(format!(
-            "{host}: the handler `{name}` stays pending: {reason}"
-        ))
-        .hint("apply once under the old names of the play and the handler, or do its work yourself")
-        .hint(discard_hint(&handler.pending, handler.owner.as_ref()));
+        let warning =
+            Diagnostic::input(format!("{host}: the handler `{name}` stays pending: {reason}"))
+                .hint(hint)
+                .hint(discard_hint(&handler.pending, handler.owner.as_ref()));
         self.warn(warning);
     }
 
@@ -32,7 +34,7 @@ impl Run {
                 && Box::pin(self.ownership_of(host, owner)).await == Ownership::Own
             {
                 let reason = format!("the host no longer has the play `{}`", handler.pending.play);
-                self.report_stranded_handler(handler, &reason);
+                self.report_stranded_handler(handler, &reason, RENAME_HINT);
             }
         }
     }

@@ -1,9 +1,12 @@
-//! Recognises the tasks that check a system's health, and runs them again for a resumed run.
+//! Recognises the tasks that check a system's health, records them for an undo, and runs them again for
+//! a resumed run.
 
 use crate::apply::context::TaskContext;
+use crate::apply::module::wave_checks;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
+use crate::apply::run::records::wave_checks::{FoundCheck, NotedChecks, Phase};
 use crate::apply::run::replayed_checks::{
     Assignments, CallEffects, CheckKind, HostChecks, Impact, ReplayedTask,
 };
@@ -11,6 +14,7 @@ use crate::graph::Step;
 use contract::module::Effects;
 use futures::future::BoxFuture;
 use language::diagnostic::{Diagnostic, Result};
+use language::locks::lock;
 use language::yaml::{Data, Node};
 use plan::event::{Changed, Event, Status};
 use playbook::controller_actions;
@@ -18,11 +22,50 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
-/// Returns true if a task has successfully waited for something.
-pub(super) fn has_waited(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome) -> bool {
-    let traits = controller_actions::traits(step.module());
-    let polls = is_retried(ctx) && (outcome.changed == Changed::No || traits.runs_command);
-    outcome.status == Status::Ok && (polls || traits.is_health_check || step.module() == "pause")
+/// In a rolling update, records a finished task as a check that an undo repeats or reports, or as a
+/// change that ends the earlier checks.
+pub(super) fn record_for_undo(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome) {
+    if !wave_checks::is_in_wave(ctx) {
+        return;
+    }
+    let (log, module) = (&ctx.run.records.wave_checks, step.module());
+    if module == "fail" {
+        wave_checks::note_failure_condition(ctx);
+    }
+    let NotedChecks { mut found, has_call, has_http_write, has_certain_http_write } =
+        std::mem::take(&mut *lock(&ctx.wave_checks));
+    let calls = CallEffects {
+        has_http_write,
+        has_certain_http_write,
+        names_resource: true,
+        ..CallEffects::default()
+    };
+    let traits = controller_actions::traits(module);
+    let has_run = outcome.status != Status::Skipped;
+    let is_check = match module {
+        "assert" | "fail" | "pause" => !found.is_empty(),
+        // Later assertions would see the value that it has now.
+        "set_fact" => {
+            has_run
+                && wave_checks::reads_check(ctx, ctx.task.action.args.iter().map(|(_, node)| node))
+        }
+        _ if has_run && (traits.runs_command || module == "raw") && is_retried(ctx) => true,
+        _ => has_call && query_kind(ctx, module, &calls).is_some(),
+    };
+    if is_check {
+        if found.is_empty() {
+            found.push(FoundCheck::Unrepeatable(ctx.task_info.name.clone()));
+        }
+        log.add(ctx.host, ctx.batch.started, found);
+    } else if outcome.changed == Changed::Yes && outcome.delegate.is_none() {
+        let is_service =
+            traits.manages_service || traits.controls_systemd_units || traits.controls_workloads;
+        log.advance(
+            ctx.host,
+            ctx.batch.started,
+            if is_service { Phase::ServiceChanged } else { Phase::Changed },
+        );
+    }
 }
 
 fn is_retried(ctx: &TaskContext<'_>) -> bool {

@@ -7,7 +7,6 @@ use crate::apply::outcome::TaskOutcome;
 use plan::event::{Changed, Status, TaskResult};
 use playbook::{controller_actions, short_name};
 use protocol::change::Action;
-use protocol::wire::PendingHandler;
 
 /// Records a finished task as irreversible if it reports a command, or a change that it does not
 /// describe.
@@ -42,22 +41,25 @@ pub(super) fn record_if_irreversible(
 /// Records a handler that an undo cannot repeat, so that the undo can leave it pending.
 fn record_handler(ctx: &TaskContext<'_>, outcome: &TaskOutcome) {
     let names = ctx.handler_index.map(|index| ctx.run.progress.notified_names(ctx.host, index));
-    let to_pending = |handler| PendingHandler {
-        host: ctx.host.to_owned(),
-        play: ctx.batch.instance.name.clone(),
-        handler,
-        run: String::new(),
-    };
+    let to_pending = |name| ctx.to_pending(name, String::new());
+    let notifications = names.into_iter().flatten().map(to_pending).collect();
+    ctx.run.records.ledger_usage.record_handler(
+        ctx.host,
+        notifications,
+        is_unrepeatable(ctx, outcome),
+    );
+}
+
+/// Returns true if a task has reacted to a change in a way that an undo neither reverts nor repeats.
+pub(super) fn is_unrepeatable(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
     let module = short_name(&ctx.task.action.module);
     // An undo repeats only the restarts of services. `changed_when` may hide a command.
     let traits = controller_actions::traits(module);
-    let is_unrepeatable = outcome.status != Status::Skipped
+    outcome.status != Status::Skipped
         && !traits.manages_service
         && (traits.runs_command
             || outcome.changes.iter().any(|change| change.action == Action::Run)
             || outcome.changed == Changed::Yes
                 && !traits.owns_files
-                && module_may_have_effects(module));
-    let notifications = names.into_iter().flatten().map(to_pending).collect();
-    ctx.run.records.ledger_usage.record_handler(ctx.host, notifications, is_unrepeatable);
+                && module_may_have_effects(module))
 }

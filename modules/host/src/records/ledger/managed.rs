@@ -41,9 +41,14 @@ impl Host {
         let ledger = storage::read().map_err(ModuleError::failed)?;
         let time = CivilTime::from_unix_time(Duration::from_secs_f64(time.max(0.0)), 0);
         let time = time.format_timestamp().replace(' ', "T");
-        let mut runs = tasks_claiming(&ledger, path)
-            .filter_map(|task| ledger.find_run(&task.last_changing_run));
-        Ok(runs.any(|run| run.began.get(..19) >= time.get(..19)))
+        let changing: Vec<&String> =
+            tasks_claiming(&ledger, path).map(|task| &task.last_changing_run).collect();
+        let mut runs = ledger.runs.iter().filter(|past| changing.contains(&&past.run.id));
+        Ok(runs.any(|past| match past.run.began.get(..19).cmp(&time.get(..19)) {
+            // Within one second, a run that succeeded is the one that caused the event at `time`.
+            std::cmp::Ordering::Equal => past.outcome != Some(RunOutcome::Succeeded),
+            order => order.is_gt(),
+        }))
     }
 
     /// Returns true if a file is as the last run with a task of this module has left it.

@@ -23,11 +23,12 @@ pub(crate) mod rollout;
 mod secrecy;
 mod store;
 pub(crate) mod versions;
+mod wave_checks;
 mod xattr_fields;
 
 pub use capture::{begin_undo_recording, end_undo_recording, record_task_context};
 pub(super) use creations::{Creation, unfinished_creations};
-pub use holds::{Assessment, Holds};
+pub use holds::{Assessment, Caution, Holds};
 pub use messages::{
     LedgerRun, RunEnd, StepAnswer, StepContext, StepRequest, StoredRun, UndoHistory, UndoLimits,
     UndoRecording, UndoStep, encode_undo_recording,
@@ -36,3 +37,4 @@ pub(super) use restore::PreparedUndoStep;
 pub use rollout::{Rollout, ServiceHealth, ServiceId, Wave, WaveGroup};
 pub(super) use store::{delete_store, finish_run, move_store, run_directory, stored_runs};
 pub use versions::note_version;
+pub use wave_checks::{CheckAction, CheckQuery, PlainValues, WaveCheck, WaveChecks};

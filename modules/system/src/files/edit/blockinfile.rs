@@ -54,6 +54,7 @@ contract::module! {
     name: "blockinfile", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     traits: [
+        writes_file_content,
         only_touches_files,
         writes_companion_files,
         removal_argument = Some(("state", "absent")),

@@ -35,7 +35,7 @@ contract::arguments! {
 contract::module! {
     name: "config_keys", collection: "engine", aliases: [], effects: Local,
     foresight: Edits,
-    traits: [writes_companion_files],
+    traits: [writes_file_content, writes_companion_files],
     resources: |task| task.resources(Kind::File, "{path}").edited(),
     doc: "Sets and removes keys in a TOML or JSON file, such as the settings that a node has generated. \
           The other keys, their order and TOML's comments stay. JSON is laid out again with its own indentation.\n\n\

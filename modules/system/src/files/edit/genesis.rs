@@ -94,7 +94,7 @@ contract::arguments! {
 
 contract::module! {
     name: "genesis", collection: "engine", aliases: [], effects: Local,
-    traits: [reads_controller_files, writes_companion_files],
+    traits: [writes_file_content, reads_controller_files, writes_companion_files],
     resources: |task| {
         task.resources(Kind::File, "{path}").edited().only_if(!task.is("state", &["own"]))
     },
@@ -226,7 +226,10 @@ fn write_genesis(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     own::prepare_merge(args, host, &genesis, text.as_bytes(), is_founding)?;
     // Existing data belongs to the previous genesis, so a replacement can still be undone.
-    let future_data = if agreement::has_data(args, host)? { None } else { args.data.as_ref() };
+    // Without `data`, nothing shows whether the chain has started, so an agreed file must stay.
+    let agreed_file = (is_founding || is_running).then_some(&args.path);
+    let future_data =
+        if agreement::has_data(args, host)? { None } else { args.data.as_ref().or(agreed_file) };
     // A new file beside an unchanged genesis would restart a service that watches the directory.
     let copy = agreement::agreed_path(args);
     if args.founders.is_some()

@@ -71,7 +71,7 @@ contract::module! {
     name: "ini_file", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    traits: [writes_companion_files],
+    traits: [writes_file_content, writes_companion_files],
     resources: |task| {
         task.resources(Kind::File, "{path}")
             .part("setting", "[{section}] {option}")

@@ -55,6 +55,7 @@ contract::module! {
     name: "lineinfile", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     traits: [
+        writes_file_content,
         diff_is_list,
         only_touches_files,
         writes_companion_files,

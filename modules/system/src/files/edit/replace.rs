@@ -36,7 +36,7 @@ contract::arguments! {
 contract::module! {
     name: "replace", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
-    traits: [only_touches_files],
+    traits: [writes_file_content, only_touches_files],
     resources: |task| {
         task.resources(Kind::File, "{path}").part("text", "matching {regexp}")
     },

@@ -43,7 +43,7 @@ module! {
     name: "apt_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    traits: [writes_file_content, writes_companion_files, removal_argument = Some(("state", "absent"))],
     resources: |task| {
         let in_directory = |name: &str| format!("{SOURCES_DIR}/{}.list", safe_file_name(name));
         task.resources(Kind::File, "{filename}")

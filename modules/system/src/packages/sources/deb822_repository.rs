@@ -72,7 +72,7 @@ module! {
     name: "deb822_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    traits: [owns_files, removal_argument = Some(("state", "absent"))],
+    traits: [writes_file_content, owns_files, removal_argument = Some(("state", "absent"))],
     resources: |task| {
         task.resources(Kind::File, "{name}")
             .renamed(|name| sources_file(&new_slug(name)))

@@ -121,7 +121,7 @@ module! {
     name: "yum_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    traits: [writes_companion_files, removal_argument = Some(("state", "absent"))],
+    traits: [writes_file_content, writes_companion_files, removal_argument = Some(("state", "absent"))],
     resources: |task| {
         task.resources(Kind::File, "{reposdir=/etc/yum.repos.d}/{file}.repo")
             .or(task.resources(Kind::File, "{reposdir=/etc/yum.repos.d}/{name}.repo"))

@@ -2,7 +2,7 @@
 
 use super::HostUndo;
 use super::histories::HostHistory;
-use super::waves::REPAIR_HINT;
+use super::waves::{Stop, revert_together};
 use crate::apply::run::Run;
 use crate::apply::run::availability::{Group, GroupWave, Member, Next, Pace, out_of_service_hosts};
 use crate::apply::task::own_tasks::report_unready;
@@ -80,7 +80,7 @@ pub(super) async fn revert<'a>(
     mut hosts: Vec<HostUndo<'a>>,
     histories: &[HostHistory],
     unread_hosts: &[(&str, Diagnostic)],
-) -> Result<(Vec<HostUndo<'a>>, Option<String>)> {
+) -> Result<(Vec<HostUndo<'a>>, Option<Stop>)> {
     let order: HashMap<String, usize> =
         hosts.iter().map(|host| host.history.host.clone()).zip(0..).collect();
     hosts.sort_by_key(|host| std::cmp::Reverse(host.rollout.waves.last().copied()));
@@ -100,7 +100,7 @@ pub(super) async fn revert<'a>(
                 Next::End => break,
                 Next::Unready(members) => {
                     report_unready(run, members);
-                    Some("the members did not become ready".to_owned())
+                    Some(Stop::Failure("the members did not become ready".to_owned()))
                 }
                 Next::Wave(wave) => {
                     let hosts =
@@ -109,8 +109,8 @@ pub(super) async fn revert<'a>(
                 }
             };
         }
-        let reason = stop_reason.as_deref().unwrap_or("it has failed");
-        pending.into_values().for_each(|host| host.hold_back(reason, REPAIR_HINT));
+        let failure = Stop::Failure("it has failed".to_owned());
+        pending.into_values().for_each(|host| stop_reason.as_ref().unwrap_or(&failure).hold(host));
     }
     hosts.sort_by_key(|host| order[&host.history.host]);
     Ok((hosts, stop_reason))
@@ -177,7 +177,7 @@ fn add_logins(member: &mut Member, history: &HostHistory, units: &[SurveyedUnit]
 }
 
 /// Returns the reason if the undo must stop.
-async fn revert_wave(run: &Run, wave: &GroupWave, mut hosts: Vec<HostUndo<'_>>) -> Option<String> {
+async fn revert_wave(run: &Run, wave: &GroupWave, mut hosts: Vec<HostUndo<'_>>) -> Option<Stop> {
     run.observer.observe(&Event::PlayStarted {
         play: "undo".into(),
         hosts: wave.hosts.clone(),
@@ -192,16 +192,11 @@ async fn revert_wave(run: &Run, wave: &GroupWave, mut hosts: Vec<HostUndo<'_>>) 
     if let Some(error) = wave.hosts.iter().find_map(|host| wave.require_room_for(host).err()) {
         let hint = error.hints.join("; ");
         hosts.into_iter().for_each(|host| host.hold_back(&error.summary, &hint));
-        return Some("too many members are unavailable".to_owned());
+        return Some(Stop::Failure("too many members are unavailable".to_owned()));
     }
-    let mut steps = Vec::new();
-    for host in &mut hosts {
-        host.wave = wave.settings(&host.history.host);
-        steps.push(host.run_steps());
-    }
-    join_all(steps).await;
-    let failed = hosts.iter().find(|host| host.has_stopped_early() && run.mode.is_apply());
-    let stop_reason = failed.map(|host| format!("the undo has failed on {}", host.history.host));
+    hosts.iter_mut().for_each(|host| host.wave = wave.settings(&host.history.host));
+    revert_together(&mut hosts).await;
+    let stop_reason = Stop::after(&hosts);
     hosts.into_iter().for_each(HostUndo::finish);
     stop_reason
 }

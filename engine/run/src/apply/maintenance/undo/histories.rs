@@ -4,7 +4,9 @@ use super::IMPLICIT_HOST;
 use crate::apply::maintenance::record::{Relation, UnreadPart};
 use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
+use crate::apply::run::records::wave_checks::is_repeatable;
 use host::ledger::journal::RecordKeys;
+use host::ledger::undo::WaveChecks;
 use host::ledger::undo::{LedgerRun, Rollout, StoredRun, UndoHistory};
 use host::ledger::{Generation, Query, UnrecordedRun};
 use language::diagnostic::{Diagnostic, Result};
@@ -217,6 +219,43 @@ impl HostHistory {
             rollout.merge(&run.rollout);
         }
         rollout
+    }
+
+    /// Returns the checks of the state before these runs, if they have changed this host in a wave.
+    pub(super) fn checks_before(&self, runs: &[String]) -> WaveChecks {
+        let (reverted, others): (Vec<_>, Vec<_>) =
+            self.runs_with_undo_data().partition(|run| runs.contains(&run.id));
+        if reverted.iter().all(|run| run.rollout.waves.is_empty()) {
+            return WaveChecks::default();
+        }
+        let checks_of = |run: &StoredRun| {
+            run.ends.iter().map(|end| &end.checks).rfind(|it| !it.is_empty()).cloned()
+        };
+        let start = reverted.iter().map(|run| run.position()).min();
+        let mut earlier: Vec<_> = others
+            .into_iter()
+            .filter(|run| Some(run.position()) < start && run.has_succeeded())
+            .collect();
+        earlier.sort_by_key(|run| run.position());
+        let mut checks = earlier.iter().rev().find_map(|run| checks_of(run)).unwrap_or_default();
+        let (safe, altered) = checks.repeatable.into_iter().partition(is_repeatable);
+        checks.repeatable = safe;
+        checks.unrepeatable.extend(altered.into_iter().map(|check| check.name));
+        for run in reverted {
+            let own = checks_of(run).unwrap_or_default();
+            checks.unrepeatable.extend(own.unrepeatable);
+            if checks.repeatable.is_empty() {
+                // These would test for the state that the undo reverts.
+                checks.unrepeatable.extend(own.repeatable.into_iter().map(|check| check.name));
+                // Earlier releases stored no checks, and nor does a run that is killed.
+                let has_lost_checks =
+                    run.rollout.wait_ms > 0 || run.ends.is_empty() && earlier.is_empty();
+                checks
+                    .unrepeatable
+                    .extend(has_lost_checks.then(|| format!("the checks of the run {}", run.id)));
+            }
+        }
+        checks
     }
 
     /// Returns the runs that are recorded only in a ledger.

@@ -207,6 +207,33 @@ pub(super) fn has_succeeded_before(
     })
 }
 
+/// Fails unless this controller has made the last of the `selected` runs. A later apply may have failed
+/// before it reached any host, and only its controller knows that.
+pub(super) fn require_own_run(
+    histories: &[HostHistory],
+    selected: &[String],
+    controller: Option<&str>,
+) -> Result<(), Vec<Diagnostic>> {
+    let stored = || histories.iter().flat_map(HostHistory::runs_with_undo_data);
+    let Some(last) = selected.last() else { return Ok(()) };
+    let is_own = stored().any(|run| {
+        run.id == *last && controller.is_some() && run.controller.as_deref() == controller
+    });
+    let Some(apply) =
+        selected.iter().rfind(|id| stored().any(|run| run.id == **id && !run.is_undo))
+    else {
+        return Ok(());
+    };
+    if is_own {
+        return Ok(());
+    }
+    let error = Diagnostic::input(format!(
+        "the last recorded apply, {apply}, was not made from this controller"
+    ))
+    .note("a later one may have failed before it reached the hosts; nothing was changed");
+    Err(vec![error.hint("pass the ID that the apply to undo has printed, with `--run ID`")])
+}
+
 /// Fails if the last apply of these plays was made through another playbook.
 pub(super) fn require_no_later_sibling(
     histories: &[HostHistory],
@@ -294,8 +321,10 @@ pub(super) fn select_runs(
     };
     match target {
         UndoTarget::Runs(runs) => Ok(runs.clone()),
-        UndoTarget::LastApply if !unread_hosts.is_empty() => Err(unread_errors()),
-        UndoTarget::LastApply => {
+        UndoTarget::LastApply | UndoTarget::Apply(_) if !unread_hosts.is_empty() => {
+            Err(unread_errors())
+        }
+        UndoTarget::LastApply | UndoTarget::Apply(_) => {
             if let Some(history) = histories.iter().find(|host| host.ends_with_unrecorded_run()) {
                 let summary = format!("the last apply on {} could not be recorded", history.host);
                 let error =
@@ -318,6 +347,11 @@ pub(super) fn select_runs(
                     "`engine history` lists the projects; to select one, pass its playbook or `--project NAME`",
                 )]);
             };
+            let last = match target {
+                UndoTarget::Apply(id) => find_named_apply(&runs, id)?,
+                _ => Some(last),
+            };
+            let Some(last) = last else { return Ok(Vec::new()) };
             require_no_later_resumption(&runs, last)?;
             // Reverting a finished undo is the job of `--to`.
             let runs_to_revert =
@@ -342,6 +376,65 @@ pub(super) fn select_runs(
             }
         },
     }
+}
+
+/// Returns the position of the apply with this ID, or `None` if it has changed nothing.
+fn find_named_apply(
+    runs: &IndexMap<&str, MergedRun<'_>>,
+    id: &str,
+) -> Result<Option<usize>, Vec<Diagnostic>> {
+    let refuse = |summary: String, hint: String| {
+        Err(vec![Diagnostic::input(summary).note("nothing was changed").hint(hint)])
+    };
+    let Some((time, suffix)) = split_run_id(id) else {
+        return refuse(
+            format!("`{id}` is not the ID of a run"),
+            "pass what `engine apply` prints first, such as 20270301T093000Z-1f2e".into(),
+        );
+    };
+    let Some(&position) = find_runs(runs, id).first() else {
+        // A run that never reached a host has left no record, so only a near miss reveals a typo.
+        let is_similar = |known: &&&str| {
+            split_run_id(known).is_some_and(|(other_time, other_suffix)| {
+                other_suffix == suffix
+                    || other_time == time
+                        && other_suffix.chars().zip(suffix.chars()).filter(|(a, b)| a != b).count()
+                            == 1
+            })
+        };
+        return runs.keys().rfind(is_similar).map_or(Ok(None), |known| {
+            refuse(
+                format!("these hosts have no record of the run {id}"),
+                format!("did you mean {known}?"),
+            )
+        });
+    };
+    let is_changing_apply = |run: &MergedRun<'_>| !run.is_undo && run.is_significant;
+    let to_hint = || "to return to the state after a run, pass that run to `--to`".to_owned();
+    if runs[position].is_undo {
+        return refuse(format!("the run {id} was an undo"), to_hint());
+    }
+    if !is_changing_apply(&runs[position]) {
+        return Ok(None);
+    }
+    match runs.iter().skip(position + 1).find(|(_, run)| is_changing_apply(run)) {
+        Some((later, _)) => {
+            refuse(format!("the run {later} has changed the hosts after the run {id}"), to_hint())
+        }
+        None => Ok(Some(position)),
+    }
+}
+
+/// Returns the time and the suffix of a well-formed ID.
+fn split_run_id(id: &str) -> Option<(&str, &str)> {
+    const SHAPE: &str = "00000000T000000Z-ffff";
+    let fits = |(found, wanted): (u8, u8)| match wanted {
+        b'0' => found.is_ascii_digit(),
+        b'f' => found.is_ascii_hexdigit(),
+        _ => found == wanted,
+    };
+    id.split_once('-')
+        .filter(|_| id.len() == SHAPE.len() && id.bytes().zip(SHAPE.bytes()).all(fits))
 }
 
 /// Fails if an earlier run was resumed on the same hosts after the run at position `last`. That is

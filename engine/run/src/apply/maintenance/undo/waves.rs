@@ -15,26 +15,62 @@ use language::diagnostic::Diagnostic;
 use plan::SerialBatch;
 use plan::event::{Event, Status, TaskResult};
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-pub(super) const REPAIR_HINT: &str = "repair that host, and run `engine undo` again; excluding it with `--limit` can cost a cluster its quorum";
-const MIN_PAUSE_SECONDS: u64 = 2;
-/// The recorded wait may include a prompt or a soak time.
-const MAX_PAUSE_SECONDS: u64 = 300;
-const INTERRUPT_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const REPAIR_HINT: &str = "repair that host, and run `engine undo` again; excluding it with `--limit` can cost a cluster its quorum";
+/// How long a restarted service without a check must keep running.
+const SETTLING_TIME: Duration = Duration::from_secs(2);
+
 /// In a larger fleet, only the last wave is checked again, so that the queries grow linearly.
 const MAX_HOSTS_CHECKED_PER_WAVE: usize = 32;
+
+/// Why the remaining waves are not reverted.
+pub(super) enum Stop {
+    Failure(String),
+    /// The user must do the checks with these names first.
+    ManualChecks(IndexSet<String>),
+}
+
+impl Stop {
+    /// Returns why the undo must not continue after this wave.
+    pub(super) fn after(wave: &[HostUndo<'_>]) -> Option<Stop> {
+        if let Some(host) =
+            wave.iter().find(|host| host.run.mode.is_apply() && host.has_stopped_early())
+        {
+            return Some(Stop::Failure(format!("the undo has failed on {}", host.history.host)));
+        }
+        let waiting = wave.iter().filter(|host| !host.undo.options.continues_unchecked);
+        let names: IndexSet<String> =
+            waiting.flat_map(|host| host.checks.unrepeatable.clone()).collect();
+        (!names.is_empty()).then_some(Stop::ManualChecks(names))
+    }
+
+    /// Leaves a host unchanged, and reports why.
+    pub(super) fn hold(&self, mut host: HostUndo<'_>) {
+        match self {
+            Stop::Failure(reason) => host.hold_back(reason, REPAIR_HINT),
+            Stop::ManualChecks(names) => {
+                let names = Vec::from_iter(names.clone()).join("`, `");
+                let reason = format!(
+                    "the undo cannot repeat `{names}`; check the first wave yourself, and then run `engine undo --continue`"
+                );
+                host.not_undone.entry(reason).or_default().insert("everything".to_owned());
+                host.finish();
+            }
+        }
+    }
+}
 
 /// Reverts `hosts`, unless an earlier wave has given a reason to stop. `peers` have nothing to revert, but may run the same services.
 pub(super) async fn revert<'a>(
     run: &Run,
     undo: &UndoScope,
-    (hosts, mut stop_reason): (Vec<HostUndo<'a>>, Option<String>),
+    (hosts, mut stop_reason): (Vec<HostUndo<'a>>, Option<Stop>),
     peers: Vec<&'a HostHistory>,
     mut unread_hosts: &[(&'a str, Diagnostic)],
 ) {
     let is_rolling = hosts.iter().any(HostUndo::is_rolling);
-    hosts.iter().for_each(|host| run.records.waits.raise_to(host.rollout.wait_ms));
+
     let (mut health, mut fleet) = (Health::default(), members(&hosts));
     if is_rolling || hosts.len() > 1 && !run.mode.is_apply() {
         health.refresh(run, &fleet).await;
@@ -47,6 +83,12 @@ pub(super) async fn revert<'a>(
     let waves = split_into_waves(hosts, &health);
     let (count, mut warnings) = (waves.len(), IndexSet::new());
     for (number, mut wave) in (1..).zip(waves) {
+        if let Some(stop @ Stop::ManualChecks(_)) = &stop_reason
+            && unread_hosts.is_empty()
+        {
+            wave.into_iter().for_each(|host| stop.hold(host));
+            continue;
+        }
         let names: Vec<&str> = wave.iter().map(|host| host.history.host.as_str()).collect();
         let unread_hosts = std::mem::take(&mut unread_hosts);
         let listed = names.iter().chain(unread_hosts.iter().map(|(host, _)| host));
@@ -64,36 +106,47 @@ pub(super) async fn revert<'a>(
         let is_guarded = wave.iter().any(HostUndo::is_rolling);
         let objection = health.objection(&names).filter(|_| is_guarded);
         if run.mode.is_apply() {
-            stop_reason = stop_reason.or_else(|| objection.clone());
+            stop_reason = stop_reason.or_else(|| objection.clone().map(Stop::Failure));
         }
-        if let Some(reason) = stop_reason.as_ref().filter(|_| !run.is_stopped()) {
-            wave.into_iter().for_each(|host| host.hold_back(reason, REPAIR_HINT));
+        if let Some(stop) = stop_reason.as_ref().filter(|_| !run.is_stopped()) {
+            wave.into_iter().for_each(|host| stop.hold(host));
             continue;
         }
-        let mut steps = Vec::new();
-        for host in &mut wave {
-            steps.push(host.run_steps());
-        }
-        join_all(steps).await;
+        revert_together(&mut wave).await;
         let has_changed = wave.iter().any(|host| host.has_changed);
         let pauses = number < count && wave.iter().any(|host| host.has_changed_service);
-        let failed = names.iter().zip(&wave).find(|(_, host)| host.has_stopped_early());
+        let is_checked = wave.iter().all(|host| !host.checks.repeatable.is_empty());
         if !run.mode.is_apply() {
             warnings.extend(objection.filter(|_| has_changed).map(outage_warning));
-            warnings.extend(pauses.then(|| pause_warning(run)));
+
             warnings.extend(simultaneous_restart_warnings(&wave, &health));
-        } else if let Some((host, _)) = failed {
-            stop_reason = Some(format!("the undo has failed on {host}"));
         }
+        stop_reason = Stop::after(&wave);
         let reverted = members(&wave);
         wave.into_iter().for_each(HostUndo::finish);
         if run.mode.is_apply() && pauses && stop_reason.is_none() {
-            pause(run, names[0]).await;
+            if !is_checked {
+                super::checks::wait(run, SETTLING_TIME).await;
+            }
             let is_small = fleet.len() <= MAX_HOSTS_CHECKED_PER_WAVE;
             health.refresh(run, if is_small { &fleet } else { &reverted }).await;
         }
     }
     warnings.into_iter().for_each(|text| run.warn(Diagnostic::input(text)));
+}
+
+/// Reverts the hosts of one wave, and then repeats their checks, which may need all of them.
+pub(super) async fn revert_together(wave: &mut [HostUndo<'_>]) {
+    let mut steps = Vec::new();
+    for host in wave.iter_mut() {
+        steps.push(host.run_steps());
+    }
+    join_all(steps).await;
+    let mut checks = Vec::new();
+    for host in wave {
+        checks.push(host.repeat_checks());
+    }
+    join_all(checks).await;
 }
 
 fn members<'a>(hosts: &[HostUndo<'a>]) -> Vec<Member<'a>> {
@@ -127,28 +180,6 @@ fn split_into_waves<'a>(hosts: Vec<HostUndo<'a>>, health: &Health<'_>) -> Vec<Ve
         }
     }
     waves
-}
-
-/// Returns twice the time that the apply has waited, because start-up times vary.
-fn pause_seconds(run: &Run) -> u64 {
-    let seconds = run.records.waits.longest_ms().saturating_mul(2).div_ceil(1000);
-    seconds.clamp(MIN_PAUSE_SECONDS, MAX_PAUSE_SECONDS)
-}
-
-async fn pause(run: &Run, host: &str) {
-    let (started, seconds) = (Instant::now(), pause_seconds(run));
-    let text = format!("waiting {seconds} s before the next wave");
-    run.observer.observe(&Event::Message { host: host.to_owned(), text });
-    while started.elapsed().as_secs() < seconds && !run.is_stopped() {
-        tokio::time::sleep(INTERRUPT_POLL_INTERVAL).await;
-    }
-}
-
-fn pause_warning(run: &Run) -> String {
-    format!(
-        "the playbook's health checks do not run; the undo waits {} s between waves, and stops if a restarted service is not running",
-        pause_seconds(run)
-    )
 }
 
 fn outage_warning(objection: String) -> String {

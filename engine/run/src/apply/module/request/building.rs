@@ -53,11 +53,11 @@ impl ModuleCall<'_> {
         } else {
             Secrets::default()
         };
-        let handlers = if is_live && !ctx.is_repeated_check {
-            ctx.handlers_to_record(scope, step.is_some())
-        } else {
-            Vec::new()
-        };
+        let mut notifications = Notifications::default();
+        if is_live && !ctx.is_repeated_check {
+            notifications.handlers = ctx.handlers_to_record(scope, step.is_some());
+            notifications.dependents = ctx.dependents_to_record(step.is_some());
+        }
         // A plan enables the lockout guard too, to predict a lockout. `revert_after` replaces it.
         let access_backup_id = if (is_live || !ctx.run.mode.is_apply()) && rollback_timer.is_none()
         {
@@ -94,7 +94,7 @@ impl ModuleCall<'_> {
                 source,
                 undo: None,
             },
-            notifications: Notifications { handlers, ..Notifications::default() },
+            notifications,
             secrecy: Secrecy {
                 has_secrets: decisions.has_secrets,
                 secrets: Secrets { hides_diff: ctx.evaluate_diff(scope) == Some(false), ..secrets },

@@ -61,6 +61,11 @@ impl Definition {
 }
 
 impl HandlerTable {
+    /// Returns the handlers in no particular order.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Arc<Step>> {
+        self.entries.iter().map(|entry| &entry.step)
+    }
+
     pub(crate) fn new(handlers: Vec<Handler>) -> HandlerTable {
         let mut table = HandlerTable::default();
         handlers.iter().for_each(|handler| table.push(&handler.step));

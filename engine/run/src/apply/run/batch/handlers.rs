@@ -49,7 +49,7 @@ impl Batch {
     /// merely replayed, and the interrupted run may have notified it again afterwards.
     pub(crate) async fn clear_pending_handler(&self, run: &Run, host: &str, number: usize) {
         let names = run.progress.record_handler_finished(host, number);
-        self.keep_unrun_handlers(run, host, &names);
+
         let resumed = run.resumed_run();
         let is_replayed = resumed.is_some() && !run.records.journal.is_past_resume_point(host);
         if run.mode.is_apply() && run.options.records_pending_handlers && !is_replayed {
@@ -87,13 +87,12 @@ impl Batch {
             let has_failed =
                 run.progress.exit_reason(host).is_some_and(|exit| exit != HostExit::Ended);
             let resumed = run.resumed_run().filter(|_| is_play_finished && !has_failed);
+            let mut remaining = run.progress.pending_notifications(host);
+            if !is_play_finished || has_failed || run.is_stopped() {
+                remaining.extend(self.open_changes(host));
+            }
             run.remotes
-                .clear_finished_handlers(
-                    host,
-                    &self.instance.name,
-                    &run.progress.pending_notifications(host),
-                    resumed,
-                )
+                .clear_finished_handlers(host, &self.instance.name, &remaining, resumed)
                 .await;
         }
     }

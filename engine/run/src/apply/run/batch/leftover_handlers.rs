@@ -6,22 +6,12 @@ use crate::apply::run::Run;
 use crate::apply::run::notifiers::OutlineStep;
 use crate::apply::run::records::handler_owners::Ownership;
 use crate::apply::run::selection::targeted_resources;
+use crate::apply::run::stranded_handlers::RENAME_HINT;
 use crate::apply::run::uncleared_handlers::discard_hint;
 use crate::graph::{Step, StepKind};
 use language::diagnostic::Diagnostic;
 use language::locks::lock;
 use protocol::wire::{Notification, PendingHandler};
-use std::collections::{HashMap, HashSet};
-use std::sync::atomic::Ordering;
-
-/// The handlers that only earlier runs have notified.
-#[derive(Default)]
-pub(crate) struct InheritedHandlers {
-    /// By host and notified name, until one of that name's handlers has done anything.
-    waiting: HashMap<(String, String), Vec<Notification>>,
-    /// Those whose handlers were all skipped. They stay pending.
-    unrun: HashSet<PendingHandler>,
-}
 
 /// A host's position at a flush.
 struct Position<'a> {
@@ -55,10 +45,7 @@ impl Batch {
         let replayed_run =
             run.resumed_run().filter(|_| !run.records.journal.is_past_resume_point(host));
         let mut leftovers = run.remotes.leftover_handlers(host, &self.instance.name);
-        leftovers.retain(|leftover| {
-            replayed_run != Some(leftover.pending.run.as_str())
-                && !lock(&self.inherited_handlers).unrun.contains(&leftover.pending)
-        });
+        leftovers.retain(|leftover| replayed_run != Some(leftover.pending.run.as_str()));
         let mut candidates = Vec::new();
         for leftover in leftovers {
             // The owner is unknown only if a run of an earlier release was killed.
@@ -71,35 +58,6 @@ impl Batch {
         }
         if !candidates.is_empty() {
             self.place_leftovers(run, host, flush, candidates);
-        }
-    }
-
-    /// Records that a handler was not skipped, so that its notifications are answered.
-    pub(crate) fn record_handler_ran(&self, run: &Run, host: &str, number: usize) {
-        let waiting = &mut lock(&self.inherited_handlers).waiting;
-        if !waiting.is_empty() {
-            for name in run.progress.notified_names(host, number) {
-                waiting.remove(&(host.to_owned(), name));
-            }
-        }
-    }
-
-    /// Keeps the inherited notifications with these finished names pending, if they ran nothing. A
-    /// condition such as `result is changed` was true only in the run that notified them.
-    pub(super) fn keep_unrun_handlers(&self, run: &Run, host: &str, names: &[String]) {
-        for name in names {
-            let key = (host.to_owned(), name.clone());
-            let leftovers = lock(&self.inherited_handlers).waiting.remove(&key);
-            for Notification { pending, owner, .. } in leftovers.into_iter().flatten() {
-                run.remotes.give_back_handler(&pending);
-                run.pruning.has_undecided.store(true, Ordering::Relaxed);
-                let warning = Diagnostic::input(format!(
-                    "{host}: the handler `{name}` stays pending, because its condition or loop has skipped it"
-                ));
-                let hint = "to run it, make its task change something again, or do its work with `engine run` and discard it";
-                run.warn(warning.hint(hint).hint(discard_hint(&pending, owner.as_ref())));
-                lock(&self.inherited_handlers).unrun.insert(pending);
-            }
         }
     }
 
@@ -206,7 +164,17 @@ impl Batch {
             Decision::Keep(reason) => {
                 run.warn(warning(&format!("stays pending: {reason}")).hint(hint));
             }
-            Decision::Missing => run.report_stranded_handler(&leftover, "it no longer exists"),
+            Decision::Missing if self.inherited_change(host, name).is_some() => {
+                let reason = "an earlier run ended before the tasks with that condition, or was undone. Only a change of a file's content repeats them";
+                run.report_stranded_handler(
+                    &leftover,
+                    reason,
+                    "if they are still needed, do their work yourself",
+                );
+            }
+            Decision::Missing => {
+                run.report_stranded_handler(&leftover, "it no longer exists", RENAME_HINT)
+            }
             Decision::Notify => {
                 run.remotes.take_over_handler(&pending);
                 if run.resumed_run() != Some(pending.run.as_str()) {
@@ -215,13 +183,6 @@ impl Batch {
                             .hint(hint),
                     );
                 }
-                let mut inherited = lock(&self.inherited_handlers);
-                let key = (host.clone(), name.clone());
-                // If this run has notified it too, its conditions see the results that they expect.
-                if !run.progress.is_pending(host, name) || inherited.waiting.contains_key(&key) {
-                    inherited.waiting.entry(key).or_default().push(leftover);
-                }
-                drop(inherited);
                 let handlers = self.handlers_notified_by(run, name);
                 run.progress.notify(host, name, &handlers, true);
                 run.progress.set_notifier_key(

@@ -28,7 +28,7 @@ impl Run {
         lock(&self.records.keys.team).entry(run.to_owned()).or_insert_with(derive).for_host(host)
     }
 
-    fn operator_key(&self) -> Option<&[u8]> {
+    pub(super) fn operator_key(&self) -> Option<&[u8]> {
         self.records.keys.operator_key.get_or_init(host::load_or_create_key).as_deref()
     }
 

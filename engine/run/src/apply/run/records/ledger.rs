@@ -41,25 +41,42 @@ pub(crate) struct RunStart {
     microseconds: u64,
 }
 
-impl RunStart {
-    /// Creates the ID and start time for a run that starts now.
-    pub(crate) fn now() -> RunStart {
-        let started_at = plan::document::now();
+/// The ID of a run that is about to start, with the time from which it is made.
+#[derive(Debug, Clone)]
+pub struct RunId {
+    id: String,
+    began: String,
+}
+
+impl RunId {
+    /// Creates a new ID.
+    pub fn generate() -> RunId {
+        let began = plan::document::now();
         // An apply and its undo may start in the same process and second.
         static COUNT: AtomicU32 = AtomicU32::new(0);
         let offset = COUNT.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x1001);
         let digits = std::process::id().wrapping_add(offset) & 0xffff;
-        let since_epoch = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        RunStart {
-            id: format!("{}-{digits:04x}", run_id_prefix(&started_at)),
-            began: started_at,
-            instant: Instant::now(),
-            microseconds: since_epoch.as_micros() as u64,
-        }
+        RunId { id: format!("{}-{digits:04x}", run_id_prefix(&began)), began }
+    }
+
+    /// Returns the ID as users see it.
+    pub fn as_str(&self) -> &str {
+        &self.id
     }
 }
 
 impl RunStart {
+    /// Creates the start of a run that starts now.
+    pub(crate) fn now(RunId { id, began }: RunId) -> RunStart {
+        let since_epoch = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        RunStart {
+            id,
+            began,
+            instant: Instant::now(),
+            microseconds: since_epoch.as_micros() as u64,
+        }
+    }
+
     /// The ID of the run.
     pub(crate) fn id(&self) -> &str {
         &self.id
@@ -352,6 +369,7 @@ impl Run {
             .undo_recording(host, Default::default())
             .map(|recording| recording.with_began_on_resume(self.is_new_to_resumed_run(host)));
         self.records.ledger_usage.add_irreversible(host, &mut report);
+        report.scope.checks = self.records.wave_checks.of_host(host);
         let has_changed = report.run.hosts.iter().any(|host_run| host_run.changed > 0);
         let query = Query::Finish(report);
         // A reboot or `reset_connection` may have ended agents. Their declarations are in the

@@ -148,6 +148,11 @@ impl LedgerUsage {
         }
     }
 
+    /// Records work that an undo of this run must leave pending.
+    pub(crate) fn record_unrepeatable_handler(&self, host: &str, handler: PendingHandler) {
+        lock(&self.hosts).entry(host.to_owned()).or_default().unrepeatable_handlers.insert(handler);
+    }
+
     /// Adds the tasks that an undo cannot revert to the report of a host.
     pub(crate) fn add_irreversible(&self, host: &str, report: &mut RunReport) {
         let hosts = lock(&self.hosts);

@@ -7,6 +7,7 @@ use language::locks::lock;
 use plan::document::UndoSummary;
 use protocol::ledger::TaskOwner;
 use protocol::wire::Request;
+use sha2::{Digest, Sha256};
 use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,6 +17,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub enum UndoTarget {
     /// The last apply that changed any of the hosts or failed, and the failed ones before it.
     LastApply,
+    /// Like `LastApply`, provided that this is the ID of that apply. Nothing if it changed nothing.
+    Apply(String),
     /// All runs after the one with this ID or start time.
     After(String),
     /// The runs with these IDs, oldest first.
@@ -25,6 +28,19 @@ pub enum UndoTarget {
 /// Undo data identifies such a task only by this text, so it cannot change.
 pub(crate) const CHANGED_PASSWORD_REASON: &str = "the previous password cannot be restored";
 
+/// The choices that the user has made for an undo.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct UndoOptions {
+    /// `--remove-packages`.
+    pub removes_packages: bool,
+    /// `--restore-revoked`.
+    pub restores_revoked: bool,
+    /// `--continue`.
+    pub continues_unchecked: bool,
+    /// True if nobody sees which run is selected, so that it must be this controller's own.
+    pub requires_own_run: bool,
+}
+
 /// What an undo reverts. The runs that plan and apply it share one value.
 #[derive(Debug)]
 pub struct UndoScope {
@@ -32,7 +48,7 @@ pub struct UndoScope {
     /// Planning replaces this with the IDs of the runs that it selected, so that the apply reverts
     /// the same runs.
     pub(crate) target: Mutex<UndoTarget>,
-    pub(crate) removes_packages: bool,
+    pub(crate) options: UndoOptions,
     /// The start of this controller's last apply, in microseconds since 1970, if it has failed.
     pub(crate) failed_attempt: Option<u64>,
     /// True if a host keeps the selected runs that had succeeded on it before its last change.
@@ -49,16 +65,18 @@ pub struct UndoScope {
     pub(crate) notes: Mutex<Vec<String>>,
     pub(crate) not_undone: GroupedWarnings,
     pub(crate) access_warnings: GroupedWarnings,
+    /// What only `--restore-revoked` would restore.
+    pub(crate) revoked: GroupedWarnings,
 }
 
 impl UndoScope {
     /// Creates the scope for reverting runs on these hosts.
-    pub fn new(hosts: Vec<String>, target: UndoTarget, removes_packages: bool) -> UndoScope {
+    pub fn new(hosts: Vec<String>, target: UndoTarget, options: UndoOptions) -> UndoScope {
         UndoScope {
             hosts,
-            keeps_successes: target == UndoTarget::LastApply,
+            keeps_successes: matches!(target, UndoTarget::LastApply | UndoTarget::Apply(_)),
             target: Mutex::new(target),
-            removes_packages,
+            options,
             is_unattended: false,
             failed_attempt: None,
             unrecorded_hosts: HashSet::new(),
@@ -67,13 +85,20 @@ impl UndoScope {
             notes: Mutex::default(),
             not_undone: GroupedWarnings::default(),
             access_warnings: GroupedWarnings::default(),
+            revoked: GroupedWarnings::default(),
         }
     }
 
     /// Creates the scope that repeats the undo of a saved plan.
     pub fn from_summary(hosts: Vec<String>, summary: &UndoSummary) -> UndoScope {
-        let scope =
-            UndoScope::new(hosts, UndoTarget::Runs(summary.runs.clone()), summary.removes_packages);
+        let UndoSummary { removes_packages, restores_revoked, continues_unchecked, .. } = *summary;
+        let options = UndoOptions {
+            removes_packages,
+            restores_revoked,
+            continues_unchecked,
+            requires_own_run: false,
+        };
+        let scope = UndoScope::new(hosts, UndoTarget::Runs(summary.runs.clone()), options);
         UndoScope { keeps_successes: summary.keeps_successes, ..scope }
     }
 
@@ -91,6 +116,11 @@ impl UndoScope {
         UndoScope { is_unattended: true, unrecorded_hosts, keeps_new_password, ..self }
     }
 
+    /// Returns what stays only for lack of `--restore-revoked`, each with its hosts.
+    pub fn take_revoked(&self) -> Vec<String> {
+        self.revoked.take().into_iter().map(|line| line.summary).collect()
+    }
+
     /// Returns sentences that explain the selection of runs.
     pub fn take_notes(&self) -> Vec<String> {
         std::mem::take(&mut *lock(&self.notes))
@@ -106,7 +136,9 @@ impl UndoScope {
             summary.runs.clone_from(runs);
         }
         summary.keeps_successes = self.keeps_successes;
-        summary.removes_packages = self.removes_packages;
+        summary.removes_packages = self.options.removes_packages;
+        summary.restores_revoked = self.options.restores_revoked;
+        summary.continues_unchecked = self.options.continues_unchecked;
         summary.unrestored = lines(&self.not_undone);
         summary.access_warnings = lines(&self.access_warnings);
         summary
@@ -161,9 +193,16 @@ impl Run {
             self.is_undo(),
             self.options.undo_limits,
         )
-        .with_rollout(Rollout { wait_ms: self.records.waits.longest_ms(), ..rollout });
+        .with_rollout(rollout)
+        .with_controller(self.controller_id());
         let recording = recording.with_only_recorded_tasks(self.compiler.has_only_recorded_tasks());
         Some(recording.with_keys(keys, key_owner).with_inventory(self.inventory_id().clone()))
+    }
+
+    /// Returns what tells this controller from others with the same names, such as CI runners.
+    pub(crate) fn controller_id(&self) -> Option<String> {
+        let digest = |key| Sha256::new().chain_update("controller").chain_update(key).finalize();
+        self.operator_key().map(|key| format!("{:.12x}", digest(key)))
     }
 
     /// Makes a host keep undo data for a request.

@@ -27,9 +27,9 @@ pub(super) struct Item {
     /// Why it must not be reverted, whatever happens to the others.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) objection: Option<String>,
-    /// True if it stays because reverting it may give revoked access back.
+    /// True if reverting it may give revoked access back.
     #[serde(skip_serializing_if = "is_default")]
-    pub(super) keeps_revocation: bool,
+    pub(super) restores_access: bool,
     /// True if the content to restore is secret.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) restores_secret: bool,
@@ -93,38 +93,63 @@ pub struct Holds {
     is_partial: bool,
     /// The mount points that the undo unmounts.
     unmounted: Vec<String>,
-    restored_secrets: Vec<String>,
+    /// The resources that stay only because `Caution` says so.
+    revocations: Vec<String>,
+    secrets: Vec<String>,
+}
+
+/// What an undo keeps although it could restore it.
+#[derive(Debug, Clone, Copy)]
+pub struct Caution {
+    /// True if access that the runs have revoked stays revoked.
+    pub keeps_revocations: bool,
+    /// True if files keep their new secrets, because a server has the new one too.
+    pub keeps_secrets: bool,
 }
 
 impl Holds {
     /// Combines the assessments of all users on one machine.
-    pub fn decide(assessments: &[Assessment]) -> Holds {
+    pub fn decide(assessments: &[Assessment], caution: Caution) -> Holds {
         let items: Vec<_> = assessments.iter().flat_map(|assessment| &assessment.items).collect();
         let is_partial = assessments.iter().any(|assessment| assessment.has_missing_data)
             || items.iter().any(|(_, item)| item.is_partial);
-        let is_partial = is_partial || !Graph::new(&items).propagate().is_empty();
+        let held_anyway: HashSet<Resource> =
+            Graph::new(&items).propagate().into_iter().map(|(resource, _)| resource).collect();
+        let is_partial = is_partial || !held_anyway.is_empty();
         let mut graph = Graph::new(&items);
-        let revocations = items.iter().filter(|(_, item)| item.keeps_revocation);
-        let reason = "it may give revoked access back; to review that, run `engine undo`";
-        graph.roots.extend(revocations.map(|(resource, _)| (resource, reason.to_owned())));
+        let mut keep = |is_selected: &dyn Fn(&Item) -> bool, reason: &str| -> Vec<String> {
+            let selected = items.iter().filter(|(resource, item)| {
+                is_selected(item) && !item.is_reverted && !held_anyway.contains(resource)
+            });
+            let reason = format!("{reason}; to restore it anyway, pass `--restore-revoked`");
+            graph.roots.extend(selected.clone().map(|(resource, _)| (resource, reason.clone())));
+            selected.map(|(resource, _)| resource.label()).collect()
+        };
+        let revocations = keep(
+            &|item| caution.keeps_revocations && item.restores_access,
+            "it may give revoked access back",
+        );
+        let secrets = keep(
+            &|item| caution.keeps_secrets && item.restores_secret,
+            "its previous secret would not match the changed password",
+        );
         let held = graph.propagate();
         let unmounted = items.iter().filter_map(|(resource, item)| {
             let path = resource.name_of(Kind::Mount).filter(|_| item.is_removal)?;
             held.iter().all(|(kept, _)| kept != resource).then(|| path.to_owned())
         });
         let unmounted = unmounted.collect();
-        let restored_secrets = items.iter().filter(|(resource, item)| {
-            item.restores_secret
-                && !item.is_reverted
-                && held.iter().all(|(kept, _)| kept != resource)
-        });
-        let restored_secrets = restored_secrets.map(|(resource, _)| resource.label()).collect();
-        Holds { held, is_partial, unmounted, restored_secrets }
+        Holds { held, is_partial, unmounted, revocations, secrets }
     }
 
-    /// Returns the labels of the files that get an earlier secret back.
-    pub fn restored_secrets(&self) -> &[String] {
-        &self.restored_secrets
+    /// Returns the labels of the resources that stay only out of `Caution`.
+    pub fn kept_out_of_caution(&self) -> impl Iterator<Item = &String> {
+        self.revocations.iter().chain(&self.secrets)
+    }
+
+    /// Returns true if a file keeps its new secret.
+    pub fn keeps_secret(&self) -> bool {
+        !self.secrets.is_empty()
     }
 
     /// Returns true if the undo unmounts a file system at or above this path.

@@ -3,6 +3,7 @@
 use super::holds::{Assessment, Holds};
 use super::resource::Resource;
 use super::rollout::{Rollout, ServiceHealth, ServiceId};
+use super::wave_checks::WaveChecks;
 use crate::records::ledger::journal::encryption::RecordKeys;
 use crate::records::ledger::run_numbers::number_from_time;
 use protocol::ledger::TaskOwner;
@@ -41,6 +42,7 @@ pub struct UndoRecording {
     pub(super) key_owner: Option<String>,
     #[serde(default)]
     pub(super) inventory: Vec<String>,
+    pub(super) controller: Option<String>,
     /// Unlike the other fields, this one differs between the requests of a run.
     #[serde(default)]
     pub(super) rollout: Rollout,
@@ -74,6 +76,7 @@ impl UndoRecording {
             keys: RecordKeys::default(),
             key_owner: None,
             inventory: Vec::new(),
+            controller: None,
             rollout: Rollout::default(),
             began_on_resume: false,
             has_only_recorded_tasks: false,
@@ -84,6 +87,12 @@ impl UndoRecording {
     #[must_use]
     pub fn with_inventory(self, inventory: Vec<String>) -> UndoRecording {
         UndoRecording { inventory, ..self }
+    }
+
+    /// Sets [`StoredRun::controller`].
+    #[must_use]
+    pub fn with_controller(self, controller: Option<String>) -> UndoRecording {
+        UndoRecording { controller, ..self }
     }
 
     /// Sets how the request's changes are paced.
@@ -142,6 +151,9 @@ pub struct StoredRun {
     /// True if a release up to 0.4.0 has used its operator's key, which it derived like a password.
     #[serde(rename = "has_personal_key", skip_serializing_if = "std::ops::Not::not")]
     pub has_stretched_key: bool,
+    /// Identifies the controller that made it. Earlier releases omit this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub controller: Option<String>,
     /// The sources of its inventory; empty if unknown.
     pub inventory: Vec<String>,
     /// How it was paced. Earlier releases omit this.
@@ -213,6 +225,9 @@ pub struct RunEnd {
     /// The digests of the commands behind `irreversible`, if commands are all that it lists.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub commands: BTreeSet<String>,
+    /// The checks of its waves. An undo has those of the state that it restores.
+    #[serde(skip_serializing_if = "WaveChecks::is_empty")]
+    pub checks: WaveChecks,
 }
 
 /// What one user's agent has recorded about a project's runs on a host.
@@ -299,8 +314,7 @@ pub struct StepContext {
     pub(super) held: HashSet<Resource>,
     /// True once it is too late to remove a new account that has the ID of a former one.
     pub(super) keeps_id_holders: bool,
-    /// True if access that the runs have revoked must stay revoked.
-    pub(super) keeps_revocations: bool,
+
     /// For `FindOwners`: what any user would remove.
     pub(super) removals: Vec<Resource>,
 }
@@ -315,14 +329,9 @@ impl StepContext {
             backup_bytes,
             held: HashSet::new(),
             keeps_id_holders: false,
-            keeps_revocations: false,
+
             removals: Vec::new(),
         }
-    }
-
-    /// Makes assessments hold whatever would give revoked access back.
-    pub fn keep_revocations(&mut self) {
-        self.keeps_revocations = true;
     }
 
     /// Sets the resources that `FindOwners` checks.

@@ -38,8 +38,13 @@ pub struct Rollout {
     /// The groups of those waves that have one, by `Wave::started`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub groups: BTreeMap<u64, WaveGroup>,
-    /// The longest time that any host of the run spent in the health checks and pauses of a wave.
+    /// The time that a release up to 0.4.0 spent in the checks of a wave, which it did not store.
+    #[serde(skip_serializing_if = "is_zero")]
     pub wait_ms: u64,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 impl Rollout {

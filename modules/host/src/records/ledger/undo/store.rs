@@ -98,6 +98,7 @@ fn update_run_metadata(
             (run.started, run.is_undo) = (recording.started, recording.is_undo);
             run.number = Some(next_number(&recording.owner));
             run.inventory.clone_from(&recording.inventory);
+            run.controller.clone_from(&recording.controller);
             run.has_only_recorded_tasks = recording.has_only_recorded_tasks;
             run.host = Some(recording.owner.host.clone());
         }
@@ -210,6 +211,7 @@ pub(in crate::records::ledger) fn finish_run(report: &RunReport) -> Result<(), S
         handlers: report.scope.unrepeatable_handlers.clone(),
         number: Some(run_numbers::clock()),
         commands: report.scope.commands.clone(),
+        checks: report.scope.checks.clone(),
     };
     let log = fs::read(directory.join(LOG_FILE)).ok();
     update_run_metadata(&directory, recording, |run| {

@@ -529,16 +529,17 @@ impl Recorder<'_> {
                 changed.before.as_str(),
                 Some("active" | "activating" | "reloading" | "running")
             );
-            // If this counted as a start, repeating the undo would stop the service.
-            let is_recovery =
-                self.writer.recording.is_undo && changed.before.as_str() == Some("failed");
+            // If this counted as a start, an undo would bring the outage back.
+            let is_recovery = changed.before.as_str() == Some("failed");
             match (changed.name.as_str(), changed.after.as_str()) {
                 (name @ ("enabled" | "masked"), _) => {
                     self.add_flag(service.clone(), name, changed.before.truthy());
                 }
                 ("state", Some("restarted")) if was_running => self.add_restart(&service, false),
                 ("state", Some("reloaded")) if was_running => self.add_restart(&service, true),
-                ("state", Some("started")) if is_recovery => self.add_restart(&service, false),
+                ("state", Some("started" | "restarted")) if is_recovery => {
+                    self.add_restart(&service, false)
+                }
                 ("state", Some("stopped")) if !was_running => {}
                 ("state", _) => self.add_flag(service.clone(), "running", was_running),
                 _ => self.add_irreversible(&service.label(), UNSUPPORTED_REASON),

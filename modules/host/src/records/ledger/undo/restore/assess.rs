@@ -148,7 +148,10 @@ fn may_regain_login(current: &State, wanted: &Fields) -> bool {
     let groups: HashSet<&str> = field(current, "groups").split(',').collect();
     let differs = |name: &&str| wanted.get(*name).is_some_and(|old| old != field(current, name));
     field(wanted, "groups").split_terminator(',').any(|group| !groups.contains(group))
-        || ["group", "shell", "locked", "expires", CONTENT_FIELD].iter().any(differs)
+        || ["group", "expires", CONTENT_FIELD].iter().any(differs)
+        || differs(&"locked") && field(current, "locked") == "true"
+        || differs(&"shell")
+            && ["/nologin", "/false"].iter().any(|it| field(current, "shell").ends_with(it))
 }
 
 /// Returns true if a file's `previous` content has a key or a sudo rule that the file now lacks.
@@ -210,9 +213,7 @@ impl<'a> Assessor<'a, '_> {
                 None => Ok(()),
             };
         };
-        item.keeps_revocation = self.restorer.request.context.keeps_revocations
-            && kind == Kind::User
-            && may_regain_login(&current, wanted);
+        item.restores_access = kind == Kind::User && may_regain_login(&current, wanted);
         item.is_partial |= content_of(&current) != content_of(&target.state)
             && self.restorer.saved_content(wanted, changes).is_err();
         let id_field = if kind == Kind::User { "uid" } else { "gid" };
@@ -277,24 +278,25 @@ impl<'a> Assessor<'a, '_> {
         }
         let changes_content = content_of(&current) != content_of(wanted);
         match wanted {
-            None => self.check_path_removal(&path, resource, &current, item)?,
+            None => {
+                require_no_dependent_data(resource, changes)?;
+                self.check_path_removal(&path, resource, &current, item)?;
+            }
             Some(wanted) => {
                 let owners = ["uid", "gid"].map(|name| (name, field(wanted, name).to_owned()));
                 let accounts = owners.iter().filter_map(|owner| self.accounts.get(owner));
                 item.needs.extend(accounts.map(|account| (*account).clone()));
                 if changes_content && wanted.contains_key(CONTENT_FIELD) {
-                    require_no_dependent_data(changes)?;
+                    require_no_dependent_data(resource, changes)?;
                     let was_removed = !has_kind(&current, Kind::File);
                     let lost = LostContent { fingerprint: fingerprint(wanted), was_removed };
                     let saved = self.restorer.content_to_restore(wanted, changes);
                     let (saved, _) = saved.inspect_err(|_| item.lost = Some(lost))?;
                     self.other_owners.check_overwrite(resource, &saved)?;
                     item.restores_secret = changes.is_secret;
-                    item.keeps_revocation = self.restorer.request.context.keeps_revocations
-                        && may_regain_grants(&path, &saved);
+                    item.restores_access = may_regain_grants(&path, &saved);
                 }
-                item.keeps_revocation |= self.restorer.request.context.keeps_revocations
-                    && is_grant_list(&path)
+                item.restores_access |= is_grant_list(&path)
                     && wanted.get("target").is_some_and(|target| {
                         current.as_ref().and_then(|state| state.get("target")) != Some(target)
                     });
@@ -439,8 +441,11 @@ fn require_same_identity(items: &[(Resource, Item)]) -> Result<(), ModuleError> 
 }
 
 /// Fails if a service has created data that does not fit a file's previous content.
-fn require_no_dependent_data(changes: &ResourceHistory) -> Result<(), Obstacle> {
+fn require_no_dependent_data(file: &Resource, changes: &ResourceHistory) -> Result<(), Obstacle> {
     for data in &changes.origin.dependent_data {
+        if data == file {
+            return Err("the nodes of a chain have agreed on it".into());
+        }
         if data_exists(&to_path(&data.id.name)) {
             return Err(Obstacle::Reason(needed_by_data(&data.label())));
         }

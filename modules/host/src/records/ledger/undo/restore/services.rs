@@ -47,6 +47,29 @@ impl Restorer<'_> {
         }
     }
 
+    /// Returns true if the runs have only started a unit that was meant to run: it was installed and
+    /// enabled before them.
+    fn was_repaired(&mut self, resource: &Resource) -> Result<bool, ModuleError> {
+        let history = self.history;
+        let flags = history
+            .resources
+            .get(resource)
+            .map(ResourceHistory::flags_to_restore)
+            .unwrap_or_default();
+        let unit =
+            resource.as_service().and_then(|(manager, name)| Some((scope_of(manager)?, name)));
+        let is_only_started =
+            bool_field(&flags, "running") == Some(false) && !flags.contains_key("enabled");
+        let Some((scope, name)) = unit.filter(|_| is_only_started) else { return Ok(false) };
+        let mut created =
+            history.resources.iter().filter(|(_, changes)| changes.original_state().is_none());
+        let may_be_new = created.any(|(created, _)| {
+            created.kind() == Some(Kind::Package)
+                || created.id.path().is_some_and(|path| path.ends_with(name))
+        });
+        Ok(!may_be_new && self.host.units(scope).observe(name)?.enabled() == Some(true))
+    }
+
     /// Stops or disables a service that the reverted runs started or enabled.
     pub(super) fn stop_service(
         &mut self,
@@ -54,6 +77,12 @@ impl Restorer<'_> {
         history: &ResourceHistory,
     ) -> RestoreResult {
         let Some((manager, name)) = resource.as_service() else { return Ok(()) };
+        if self.was_repaired(resource)? {
+            return Err(
+                "it keeps running, because it is enabled, and the apply had only repaired it"
+                    .into(),
+            );
+        }
         let wanted = history.flags_to_restore();
         let desired = DesiredUnit {
             run: (bool_field(&wanted, "running") == Some(false)).then_some(RunState::Stopped),
@@ -84,7 +113,14 @@ impl Restorer<'_> {
         for (resource, service_history) in &history.resources {
             let result = self.start_service(resource, service_history);
             self.report_result(&resource.label(), result)?;
-            if bool_field(&service_history.flags_to_restore(), "running") == Some(true) {
+            let needs_restart = restarts && self.was_repaired(resource)?;
+            if needs_restart {
+                let result = self.restart_service(resource, false);
+                self.report_result(&resource.label(), result)?;
+            }
+            if needs_restart
+                || bool_field(&service_history.flags_to_restore(), "running") == Some(true)
+            {
                 self.wait_until_ready(resource)?;
             }
         }

@@ -1,0 +1,96 @@
+//! Treats the tasks that depend on a change, as with `when: result is changed`, as that change's
+//! handler: the host records them as pending until they have all run.
+
+use super::irreversible::is_unrepeatable;
+use crate::apply::context::TaskContext;
+use crate::apply::outcome::TaskOutcome;
+use crate::apply::run::batch::dependents::OpenChange;
+use crate::apply::run::records::handler_owners::Ownership;
+use crate::graph::Step;
+use language::diagnostic::Diagnostic;
+use plan::event::{Changed, Status};
+use playbook::controller_actions;
+use protocol::change::Action;
+use protocol::value::Value;
+use protocol::wire::{Notification, PendingHandler};
+
+/// Returns true if a task takes part in any dependency, and so needs `before_registering`.
+pub(super) fn is_involved(ctx: &TaskContext<'_>) -> bool {
+    ctx.dependents().is_some() || !ctx.batch.open_changes(ctx.host).is_empty()
+}
+
+/// Handles a finished task, both as a dependent and as a task that others depend on.
+pub(super) async fn before_registering(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    outcome: &mut TaskOutcome,
+) {
+    let (run, batch, host) = (ctx.run, ctx.batch, ctx.host);
+    let has_run = outcome.status != Status::Skipped;
+    if has_run && run.mode.is_apply() && (step.is_include() || is_unrepeatable(ctx, outcome)) {
+        for name in batch.undoable_causes(host, step) {
+            run.records
+                .ledger_usage
+                .record_unrepeatable_handler(host, ctx.to_pending(name, String::new()));
+        }
+    }
+    if outcome.is_failure() && !ctx.bool_keyword("ignore_errors").is_ok_and(|is_set| is_set) {
+        return;
+    }
+    batch.close_changes(run, host, step.id).await;
+    let Some(dependents) = ctx.dependents() else { return };
+    let leftovers = own_leftovers(ctx, &dependents.name).await;
+    if outcome.changed == Changed::No {
+        // An include may run the task several times, and any of them may have left the record.
+        let is_inherited =
+            !leftovers.is_empty() || batch.inherited_change(host, &dependents.name) == Some(true);
+        // After other changes, roles uninstall packages and import databases under such conditions.
+        let may_repeat = has_run && controller_actions::traits(step.module()).writes_file_content;
+        if !leftovers.is_empty() {
+            batch.record_inherited_change(host, &dependents.name, may_repeat);
+        }
+        if !is_inherited || !may_repeat {
+            return;
+        }
+        let name = &ctx.task_info.name;
+        run.warn(Diagnostic::input(format!(
+            "{host}: `{name}` counts as changed, because the tasks that depend on its last change have not all run"
+        )));
+        mark_as_changed(outcome);
+    }
+    leftovers.iter().for_each(|leftover| run.remotes.take_over_handler(leftover));
+    let is_undoable = !outcome.changes.iter().any(|change| change.action == Action::Run);
+    batch.open_change(host, OpenChange { dependents, is_undoable });
+}
+
+/// Returns what earlier runs of this project have left pending under a name.
+async fn own_leftovers(ctx: &TaskContext<'_>, name: &str) -> Vec<PendingHandler> {
+    let mut own = Vec::new();
+    for Notification { pending, owner, .. } in
+        ctx.run.remotes.leftover_handlers(ctx.host, &ctx.batch.instance.name)
+    {
+        if let Some(owner) = owner.filter(|_| pending.handler == name)
+            && !matches!(ctx.run.ownership_of(ctx.host, &owner).await, Ownership::Foreign)
+        {
+            own.push(pending);
+        }
+    }
+    own
+}
+
+/// Changes only the registered value: the task itself notifies no handler again.
+fn mark_as_changed(outcome: &mut TaskOutcome) {
+    let mark = |item: &Value| match item.as_map() {
+        Some(result) if !result.contains_key("skipped") => {
+            let mut result = result.clone();
+            result.insert("changed".into(), true.into());
+            result.into()
+        }
+        _ => item.clone(),
+    };
+    let items = outcome.value.get("results").and_then(Value::as_list);
+    if let Some(items) = items.map(|items| Value::list(items.iter().map(mark))) {
+        outcome.set_result_entry("results", items);
+    }
+    outcome.set_result_entry("changed", true.into());
+}
