@@ -131,7 +131,7 @@ fn errors_plans_and_applies_are_clean() {
         (1, "engine aply", "", "'apply'"),
         (1, "engine plan --format mardown", "", "'markdown'"),
         (1, "engine plan broken.yaml", "", "has no keyword `taks`"),
-        (0, "engine plan --skip-tags fils", "", "+world"),
+        (0, "engine plan --skip-tags other", "", "+world"),
         (0, "engine apply", "yes\n", "2 changed"),
         (0, "ansible-playbook site.yaml", "", "PLAY RECAP"),
     ] {

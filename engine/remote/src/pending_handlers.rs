@@ -109,8 +109,9 @@ impl PendingHandlers {
         for Notification { pending, notifier, owner } in
             agent.query_handlers(&HandlerQuery::List).await?
         {
-            if leftovers.contains(&pending) {
-                self.lock().add(Entry {
+            let mut state = self.lock();
+            if leftovers.contains(&pending) && !state.notified_in_this_run.contains(&pending) {
+                state.add(Entry {
                     handler: pending,
                     account: account.clone(),
                     notifier,
@@ -152,6 +153,8 @@ impl PendingHandlers {
     /// Treats a leftover as if this run had notified it.
     pub(crate) fn take_over(&self, handler: &PendingHandler) {
         let mut state = self.lock();
+        // An agent that starts later may have read the same file.
+        state.notified_in_this_run.insert(handler.clone());
         let by_name = state.plays.get_mut(&(handler.host.clone(), handler.play.clone()));
         let entries = by_name.and_then(|names| names.get_mut(&handler.handler));
         for entry in entries.into_iter().flatten().filter(|entry| entry.handler == *handler) {

@@ -37,7 +37,7 @@ Examples:
 ///
 /// Shows a plan, asks for confirmation, and then removes the resources in reverse order. As with
 /// `engine apply --prune`, a resource is removed only if this project created it and it has not been
-/// modified since. Whatever stays is listed. No task or handler runs.
+/// modified since. Whatever stays is listed, and the exit code is 2 if that is work left. No task or handler runs.
 ///
 /// Virtual machines that the inventory declares are removed with all their data.
 ///
@@ -120,11 +120,11 @@ impl Destroy {
         print(&machines::render(&machine_plans, Paint::stdout()));
 
         let final_code = |code| {
-            if code == EXIT_DONE && scope.is_incomplete() && !self.check {
-                EXIT_PENDING
-            } else {
-                code
+            if code != EXIT_DONE || !scope.is_incomplete() || self.check {
+                return code;
             }
+            eprint("Work is left. `engine drift` shows how to settle it.\n");
+            EXIT_PENDING
         };
         // The hosts must record that the project has gone, or no other owner could ever remove what it shares.
         let releases_resources =

@@ -62,7 +62,7 @@ impl Site {
         // Other tests use the same host names, so keep their state separate.
         let mut command = launcher::isolated(self.path(), "/dev/null", self.path().join(".state"));
         let output = command.args(args).env("USER", "me").output().unwrap();
-        let printed = launcher::output_text(&output);
+        let printed = launcher::without_run_id(&launcher::output_text(&output));
         let machine = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
         let printed = printed
             .replace(&self.path().display().to_string(), "[site]")

@@ -87,7 +87,7 @@ impl Model {
                 let before = self.deployed();
                 self.version += 1;
                 self.deploy(false);
-                assert_eq!(self.run("undo --yes"), 0, "{}", self.log);
+                assert_eq!(self.run("undo --yes --continue"), 0, "{}", self.log);
                 assert_eq!(self.deployed(), before, "{}", self.log);
             }
             6 => {

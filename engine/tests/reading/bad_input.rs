@@ -47,7 +47,7 @@ impl Directory {
         let _ = std::fs::remove_dir_all(state);
         let mut shown = format!("exit {}\n", output.status.code().unwrap_or(-1));
         for (name, bytes) in [("stdout", &output.stdout), ("stderr", &output.stderr)] {
-            let text = String::from_utf8_lossy(bytes);
+            let text = launcher::without_run_id(&String::from_utf8_lossy(bytes));
             if !text.trim().is_empty() {
                 write!(shown, "-- {name}\n{}\n", text.trim_matches('\n')).unwrap();
             }

@@ -53,7 +53,7 @@ fn drift_and_undo_ignore_the_keys_of_others() {
 fn destroy_removes_only_the_added_key() {
     for (name, generated) in FILES {
         let project = edited(name, generated);
-        project.run(0, "destroy --yes -i hosts site.yaml");
+        project.run(2, "destroy --yes -i hosts site.yaml");
         assert_eq!(text(&project, name), generated.replace("26656", "26000"));
     }
 }

@@ -75,12 +75,12 @@ fn only_a_deletion_needs_the_key() {
     let (edited, deleted) = (project(), project());
     apply(&edited, 0, EDIT);
     lose_key(&edited);
-    edited.run(0, UNDO);
+    edited.run_named_undo(0, UNDO);
     assert_eq!(edited.lines("login")[1], "port=1");
 
     apply(&deleted, 0, "file: {path: login, state: absent}");
     lose_key(&deleted);
-    let output = deleted.run(2, UNDO);
+    let output = deleted.run_named_undo(2, UNDO);
     assert!(output.contains("encrypted with the key of ann@"), "{output}");
 }
 

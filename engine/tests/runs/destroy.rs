@@ -84,7 +84,7 @@ fn what_stays_is_listed_before_and_after_the_removals() {
     site.write("other.yaml", other);
     site.engine(0, &["apply", "--yes", "--project", "other", "other.yaml"]);
     site.write("root/a/shared/web.conf", "edited");
-    let output = site.engine(0, &["destroy", "--yes"]);
+    let output = site.engine(2, &["destroy", "--yes"]);
     assert_eq!(file_names(&site, "a"), "both hosts shared");
     for reason in ["web.conf is kept: it was changed since", "the project other declares it too"] {
         assert_eq!(output.matches(reason).count(), 2, "{reason}: {output}");

@@ -31,9 +31,11 @@ fn destroy_and_undo_remove_only_what_the_module_created() {
                     .map(|it| project.path("out").join(it).exists())
             };
             assert_eq!(existing(), [true; 4]);
-            let output = project.run(0, &format!("{command} --yes -i hosts site.yaml"));
-            assert_eq!(existing(), [true, false, false, false], "{tasks}\n{output}");
-            assert_eq!(project.lines("out/g") == [GENERATED], command == "undo");
+            let output = project.run(2, &format!("{command} --yes -i hosts site.yaml"));
+            // Without `data`, an undo cannot know that the chain has not started.
+            let is_undo = command == "undo";
+            assert_eq!(existing(), [true, false, false, is_undo], "{tasks}\n{output}");
+            assert_eq!(project.lines("out/g") == [GENERATED], is_undo && tasks == WITH_DATA);
         }
     }
 }
@@ -72,7 +74,7 @@ fn a_node_with_data_keeps_its_identity() {
     let output = project.run(3, "undo --yes -i hosts site.yaml");
     assert!(output.contains("To remove the member, ask Ann"), "{output}");
     assert_eq!(existing(), [true; 3]);
-    project.run(0, "destroy --yes -i hosts site.yaml");
+    project.run(2, "destroy --yes -i hosts site.yaml");
     assert_eq!(existing(), [true, true, false]);
 
     project.run(0, APPLY);

@@ -303,3 +303,10 @@ fn a_renamed_handler_or_play_is_work_left_until_it_is_discarded() {
         project.run(0, APPLY);
     }
 }
+
+#[test]
+fn deleting_the_last_handler_of_a_play_leaves_work() {
+    let project = failed_site();
+    project.write("site.yaml", play(&[EARLY], ""));
+    assert!(project.run(2, APPLY).contains("`Reload` stays pending: it no longer exists"));
+}

@@ -300,6 +300,6 @@ fn values_from_the_environment_are_not_stored() {
     project.run(0, "drift -i localhost, -c local");
     project.write("login", "edited");
     project.run(2, "drift -i localhost, -c local");
-    project.run(0, "destroy -y -i localhost, -c local");
+    project.run(2, "destroy -y -i localhost, -c local");
     assert!(!project.path("settings").exists());
 }

@@ -172,7 +172,9 @@ fn a_host_that_leaves_a_group_runs_the_handlers_of_its_removals() {
         let output = project.run(code, "apply --yes --prune -i hosts site.yaml");
         if code != 0 {
             assert!(output.contains("`reload` stays pending"), "{output}");
-            project.run(0, "handlers discard -i hosts b");
+            for name in ["check", "reload"] {
+                project.try_run(&format!("handlers discard -i hosts b --handler {name}"), &[]);
+            }
         }
         project.run(0, "apply --yes --prune -i hosts site.yaml");
         project.run(0, "drift -i hosts");

@@ -7,7 +7,7 @@ use std::process::Stdio;
 const OPTIONS: &str = "-i hosts site.yaml --project shop";
 
 #[test]
-fn an_inherited_handler_that_ran_nothing_stays_pending() {
+fn an_inherited_handler_sees_the_change_that_notified_it() {
     for keyword in ["when: written is changed", "loop: \"{{ [written] | select('changed') }}\""] {
         let project = site(&format!(
             "\n  - {{copy: {{dest: @/conf, content: x}}, register: written, notify: Restart}}\
@@ -17,12 +17,6 @@ fn an_inherited_handler_that_ran_nothing_stays_pending() {
         let apply = format!("apply --yes {OPTIONS}");
         project.run(3, &apply);
         project.write("out/healthy", "");
-        for _ in 0..2 {
-            let output = project.run(2, &apply);
-            assert_eq!(output.matches("stays pending").count(), 1, "{output}");
-            project.run(2, "drift -i hosts");
-        }
-        project.write("out/conf", "edited");
         project.run(0, &apply);
         assert!(project.path("out/restarted").exists());
         project.run(0, "drift -i hosts");

@@ -107,7 +107,7 @@ fn prune_removes_only_what_the_recorded_run_created() {
 #[test]
 fn undo_restores_the_state_before_the_recorded_run() {
     for project in RELEASES.map(applied_project) {
-        let output = project.run(0, UNDO);
+        let output = project.run_named_undo(0, UNDO);
         assert_eq!(output_files(&project), ["hosts", "motd", "obsolete"], "{output}");
         assert_eq!(
             ["out/hosts", "out/motd", "out/obsolete"].map(|name| project.lines(name).concat()),

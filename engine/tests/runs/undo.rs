@@ -1,5 +1,7 @@
 //! `engine undo` restores what a run changed, and reports everything that it does not restore.
 
+mod checks;
+mod dependents;
 mod holds;
 mod selection;
 mod storage;
@@ -206,7 +208,7 @@ fn a_public_key_stays_with_its_private_key_and_temporary_files_stay_gone() {
     );
     project.run(0, APPLY);
     std::fs::remove_file(project.path(".state/engine/key")).unwrap();
-    let output = project.run(2, UNDO);
+    let output = project.run_named_undo(2, UNDO);
     assert!(
         output.contains("a private key that is not reverted") && !output.contains("leftover"),
         "{output}"
@@ -254,7 +256,7 @@ fn a_saved_plan_is_reviewed_and_applied_like_any_other() {
     let revoke = "{lineinfile: {path: '{{ root }}/authorized_keys', line: bob, state: absent}}";
     write_playbook(&project, "", &[&conf_task("new"), revoke, "{name: Migrate, command: 'true'}"]);
     project.run(0, APPLY);
-    project.run(0, "undo -i hosts --out undo.json");
+    project.run(0, "undo -i hosts --out undo.json --restore-revoked");
     for format in ["text", "markdown"] {
         let shown = project.run(0, &format!("show undo.json --format {format}"));
         assert!(shown.contains("Migrate") && shown.contains("may restore access"), "{shown}");

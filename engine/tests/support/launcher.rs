@@ -62,6 +62,11 @@ pub(crate) fn output_text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
+/// Removes the line with which an apply prints its ID, which differs in every run.
+pub(crate) fn without_run_id(text: &str) -> String {
+    text.split_inclusive('\n').filter(|line| !line.starts_with("Run 20")).collect()
+}
+
 /// Reads a running process's standard error until it contains `text`, and returns what was read.
 #[track_caller]
 pub(crate) fn wait_for_stderr(child: &mut Child, text: &str) -> String {

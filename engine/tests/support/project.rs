@@ -67,6 +67,14 @@ impl Project {
         text
     }
 
+    /// Runs an undo as on another controller, which must name the run that its plan shows.
+    #[track_caller]
+    pub(crate) fn run_named_undo(&self, code: i32, arguments: &str) -> String {
+        let plan = self.run(0, &format!("{arguments} --check"));
+        let (_, rest) = plan.split_once("Undo of the run ").unwrap();
+        self.run(code, &format!("{arguments} --run {}", rest.split_whitespace().next().unwrap()))
+    }
+
     /// Runs `engine`, and returns its exit code and its standard error and output.
     pub(crate) fn try_run(
         &self,

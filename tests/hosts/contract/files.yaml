@@ -21,10 +21,8 @@
       replace: {path: /srv/replace.conf, regexp: '= 80$', replace: = 8080}
     - name: Set an INI option
       ini_file: {path: /srv/app/app.ini, section: server, option: port, value: '8080'}
-    - name: Generate settings
-      copy: {dest: /srv/app/node.toml, content: "[p2p]\npex = true\n", force: false}
     - name: Set a TOML key
-      config_keys: {path: /srv/app/node.toml, set: {p2p.pex: false}}
+      config_keys: {path: /srv/node.toml, set: {p2p.pex: false}}
     - name: Set an XML attribute
       xml: {path: /srv/server.xml, xpath: /server/connector, attribute: port, value: '8080'}
     - name: Concatenate files

@@ -36,3 +36,4 @@ mod unit_defaults;
 mod unreadable_ledgers;
 mod upgrade_test;
 mod verified_programs;
+mod whole_removals;

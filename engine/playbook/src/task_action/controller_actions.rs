@@ -110,7 +110,8 @@ const RAW: ModuleTraits = module_traits![
     writes_unnamed_files
 ];
 const SETS_VARIABLES: ModuleTraits = module_traits![sets_variables];
-const TEMPLATE: ModuleTraits = module_traits![diff_is_list, ignores_home_variable, no_async];
+const TEMPLATE: ModuleTraits =
+    module_traits![writes_file_content, diff_is_list, ignores_home_variable, no_async];
 const WAIT_FOR_CONNECTION: ModuleTraits = module_traits![is_health_check];
 
 /// The arguments of tasks that import or include a role.

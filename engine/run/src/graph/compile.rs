@@ -155,10 +155,13 @@ impl Compiler {
             imported_by_tasks,
         ]
         .concat();
-        if expander.out.handlers.is_empty() {
+        let has_dependents =
+            || expander.out.steps.iter().any(|it| !it.awaited_changes().is_empty());
+        if expander.out.handlers.is_empty() && !has_dependents() {
             expander.add_handler_flush(&context);
         } else {
-            // A handler may notify one that is defined before it, so flush once more.
+            // A handler may notify one that is defined before it, so flush once more. The last flush also
+            // reports the dependent tasks that stay pending.
             expander.push_step(StepKind::Flush(None), context.clone(), &context);
         }
         Ok(expander.finish())

@@ -145,8 +145,10 @@ fn every_command_refuses_a_mistyped_kind() {
     for command in
         ["check site.yaml", "diff --base HEAD", "plan", "apply --yes", "apply --fail-on remove"]
     {
-        let output = project.run(1, &format!("{command} -i hosts.yaml"));
-        let count = output.matches("did you mean `database shop`?").count();
+        // A diff only lists a mistake that its base has too.
+        let code = i32::from(!command.starts_with("diff"));
+        let output = project.run(code, &format!("{command} -i hosts.yaml"));
+        let count = output.matches("whose kind no built-in module reports").count();
         assert_eq!(count, 1, "{command}: {output}");
     }
 }

@@ -28,7 +28,7 @@ fn moved_data_survives_undo_and_destroy() {
     project.run_with(0, APPLY, &SMALL_STORE);
     insta::assert_snapshot!(partial_undo(&project));
     assert!(project.path("b/old/data").exists() && !project.path("b/new").exists());
-    assert!(project.run(0, "destroy -i hosts --yes").contains("last copy"));
+    assert!(project.run(2, "destroy -i hosts --yes").contains("last copy"));
     assert!(project.path("a/new/data").exists());
 }
 
@@ -153,4 +153,20 @@ fn a_removed_directory_is_not_merged_into_one_that_cannot_be_listed() {
     let output = launcher::run(undo.args(UNDO.split(' ')), 2);
     assert!(output.contains("a/data for other files: Permission denied"), "{output}");
     assert!(!project.path("a/data/1").exists());
+}
+
+#[test]
+fn a_revoked_key_returns_only_on_request() {
+    let project = project();
+    let key =
+        "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl leaver";
+    project.write("a/keys", format!("{key}\n"));
+    let revoke = "{lineinfile: {path: '{{ root }}/keys', regexp: leaver, state: absent}}";
+    write_playbook(&project, "", &[revoke, &super::conf_task("new")]);
+    project.run(0, APPLY);
+    assert!(project.run(2, UNDO).contains("--restore-revoked"));
+    assert_eq!(super::conf_contents(&project), ["by hand"; 2]);
+    assert!(project.lines("a/keys").is_empty());
+    project.run(0, &format!("{UNDO} --restore-revoked"));
+    assert_eq!(project.lines("a/keys"), [key]);
 }

@@ -154,3 +154,32 @@ fn an_undo_without_the_inventory_asks_for_it() {
     let output = project.run(1, "undo --yes");
     assert!(output.contains(hint), "{output}");
 }
+
+#[test]
+fn another_controller_must_name_the_run() {
+    let project = project();
+    let apply = |code, release: &str| {
+        let output = project.run(code, &format!("{APPLY} -e release={release}"));
+        output.lines().find_map(|line| line.strip_prefix("Run ")).unwrap().to_owned()
+    };
+    write_playbook(
+        &project,
+        "",
+        &["{assert: {that: release != 'broken'}}", &conf_task("{{ release }}")],
+    );
+    let ids = [apply(0, "one"), apply(0, "two"), apply(3, "broken")];
+    assert_eq!(super::run_ids(&project)[..2], ids[..2]);
+    std::fs::remove_file(project.path(".state/engine/key")).unwrap();
+    assert!(project.run(1, UNDO).contains("--run ID"));
+
+    let undo = |code, id: &str| project.run(code, &format!("{UNDO} --run {id}"));
+    for unchanging in [&ids[2], "20990101T000000Z-0000"] {
+        assert!(undo(0, unchanging).contains("has changed nothing"));
+    }
+    assert!(undo(1, &ids[0]).contains("--to"));
+    assert!(undo(1, &ids[1].replacen("20", "21", 1)).contains("did you mean"));
+    assert!(undo(1, "latest").contains("is not the ID"));
+    assert_eq!(conf_contents(&project), ["two"; 2]);
+    undo(0, &ids[1]);
+    assert_eq!(conf_contents(&project), ["one"; 2]);
+}

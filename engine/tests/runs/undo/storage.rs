@@ -53,7 +53,7 @@ fn any_vault_password_of_the_run_restores_a_secret_file() {
     std::fs::remove_file(project.path(".state/engine/key")).unwrap();
     assert!(
         project
-            .run(2, &format!("{UNDO} --vault-id wrong"))
+            .run_named_undo(2, &format!("{UNDO} --vault-id wrong"))
             .contains("encrypted with the vault password")
     );
     let plan = project.run(0, "undo -i hosts --vault-id theirs --out .state/undo.json");

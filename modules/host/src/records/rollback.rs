@@ -22,6 +22,8 @@ use crate::records::ledger::removal_check::SAVED_EXTENSION;
 use crate::state_files::store;
 use crate::state_files::store::LAST_ROLLBACK_FILE;
 use data_encoding::HEXLOWER;
+pub(super) use login::ssh_port;
+pub(super) use login_changes::unit_affects_login;
 use protocol::change::Change;
 use protocol::outcome::{Failure, ModuleError};
 pub use protocol::wire::RollbackState;

@@ -15,7 +15,8 @@ const SYSTEM_CALLS: &str = "/^(mkdir|rename|link|symlink|unlink|f?chmod|[fl]?cho
 const CUTS: [usize; 7] = [1, 2, 3, 5, 8, 13, 21];
 const CUT_HOST: usize = 2;
 /// The records of `engine`, and the backups that programs make of each state that they pass.
-const IGNORED_PATHS: [&str; 10] = [
+const IGNORED_PATHS: [&str; 11] = [
+    "root/.ansible_async",
     "root/.cache",
     "var/lib/engine",
     "var/lib/dpkg/status-old",
@@ -56,9 +57,9 @@ pub(super) fn check(group: &str, packages: &[&str]) {
         std::fs::write(home.path().join("site.yaml"), json!([play]).to_string()).unwrap();
         apply_file("site.yaml", limit)
     };
-    let setup = format!("setup/{group}.yaml");
-    if home.path().join(&setup).exists() {
-        apply_file(&setup, "all").expect_exit(0);
+    let setup = contract_dir().join(format!("setup/{group}.yaml"));
+    if setup.exists() {
+        apply_file(setup.to_str().unwrap(), "all").expect_exit(0);
     }
     let (cut_host, mut cut_count) = (format!("node-{CUT_HOST}"), 0);
     for play in read_yaml(&contract_dir().join(format!("{group}.yaml"))).as_array().unwrap() {

@@ -53,14 +53,14 @@ pub(super) fn note_call(
 
 /// Notes an `assert`, if it judges the result of a check.
 pub(crate) fn note_assertion(ctx: &TaskContext<'_>, scope: &HostScope, conditions: &[Node]) {
-    if reads_check(ctx, conditions) {
+    if reads_check(ctx, conditions, true) {
         note(ctx, scope, Some(CheckAction::Assert(conditions.iter().map(source_of).collect())));
     }
 }
 
 /// Notes a `fail`, if its condition judges the result of a check.
 pub(crate) fn note_failure_condition(ctx: &TaskContext<'_>) {
-    if reads_check(ctx, &ctx.inherited.when) {
+    if reads_check(ctx, &ctx.inherited.when, true) {
         let action = CheckAction::FailIf(ctx.inherited.when.iter().map(source_of).collect());
         note(ctx, &ctx.scope, ctx.task.looped.is_none().then_some(action));
     }
@@ -73,15 +73,18 @@ pub(crate) fn note_pause(ctx: &TaskContext<'_>, seconds: Option<f64>) {
     }
 }
 
-/// Returns true if any of these nodes names the result of one of the wave's checks.
+/// Returns true if any of these nodes names the result of one of the wave's checks or, with
+/// `has_sources`, of any task that may become one.
 pub(crate) fn reads_check<'n>(
     ctx: &TaskContext<'_>,
     nodes: impl IntoIterator<Item = &'n Node>,
+    has_sources: bool,
 ) -> bool {
     if !is_in_wave(ctx) {
         return false;
     }
-    let names = ctx.run.records.wave_checks.registered_names(ctx.host, ctx.batch.started);
+    let names =
+        ctx.run.records.wave_checks.registered_names(ctx.host, ctx.batch.started, has_sources);
     nodes.into_iter().any(|node| {
         crate::graph::dependents::words(&source_of(node))
             .any(|word| names.iter().any(|it| it == word))
@@ -141,8 +144,6 @@ fn describe_query(
         delay_ms: (number(&task.delay, "delay")?.unwrap_or(5.0) * 1e3) as u64,
         ignores_errors: ctx.bool_keyword_in(scope, "ignore_errors").ok()?,
     })
-    // A loop registers a list of results, which later conditions would miss.
-    .filter(|query| task.looped.is_none() || !query.ignores_errors)
 }
 
 /// Returns the values that a check's conditions read, or `None` if they cannot be stored.
@@ -152,7 +153,8 @@ fn variables_of(
     action: &CheckAction,
 ) -> Option<PlainValues> {
     let (templates, place) = (&ctx.run.templates, &ctx.task.place);
-    let mut results = ctx.run.records.wave_checks.registered_names(ctx.host, ctx.batch.started);
+    let mut results =
+        ctx.run.records.wave_checks.registered_names(ctx.host, ctx.batch.started, true);
     results.extend(ctx.task.register.clone());
     let (scope, mut variables) = (scope.template_scope(), PlainValues::new());
     for condition in action.conditions() {

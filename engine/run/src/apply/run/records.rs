@@ -40,6 +40,8 @@ pub(crate) struct RunRecords {
     pub(crate) journal: Journal,
     keys: keys::KeyCache,
     pub(crate) wave_checks: wave_checks::CheckLog,
+    /// The handlers of earlier runs that this one has reported as still pending.
+    pub(crate) reported_handlers: Mutex<std::collections::HashSet<protocol::wire::PendingHandler>>,
     /// The hosts on which a change has left no undo data.
     unrecorded_hosts: Mutex<std::collections::HashSet<String>>,
     /// True if a task has replaced a password that an undo cannot restore.
@@ -70,6 +72,7 @@ impl RunRecords {
             journal: Journal::default(),
             keys: keys::KeyCache::default(),
             wave_checks: wave_checks::CheckLog::default(),
+            reported_handlers: Mutex::default(),
             unrecorded_hosts: Default::default(),
             has_changed_password: false.into(),
             heartbeat: tokio::sync::Mutex::default(),

@@ -5,6 +5,7 @@ use super::Run;
 use super::records::handler_owners::Ownership;
 use super::uncleared_handlers::discard_hint;
 use language::diagnostic::Diagnostic;
+use language::locks::lock;
 use protocol::wire::{Notification, PendingHandler};
 use std::sync::atomic::Ordering;
 
@@ -14,6 +15,7 @@ pub(crate) const RENAME_HINT: &str =
 impl Run {
     pub(crate) fn report_stranded_handler(&self, handler: &Notification, reason: &str, hint: &str) {
         self.pruning.has_undecided.store(true, Ordering::Relaxed);
+        lock(&self.records.reported_handlers).insert(handler.pending.clone());
         let PendingHandler { host, handler: name, .. } = &handler.pending;
         let warning =
             Diagnostic::input(format!("{host}: the handler `{name}` stays pending: {reason}"))
@@ -22,18 +24,27 @@ impl Run {
         self.warn(warning);
     }
 
-    /// Reports the handlers whose play is gone. The run must have applied the whole project to the host.
+    /// Reports the handlers that no flush has seen, because their play or all its handlers are gone.
+    /// The run must have applied the whole project to the host.
     pub(crate) async fn report_handlers_without_play(&self, host: &str) {
         let leftovers = self.remotes.all_leftover_handlers(host);
         if leftovers.is_empty() {
             return;
         }
         let plays = self.plays_of(host);
-        for handler in leftovers.iter().filter(|handler| !plays.contains(&handler.pending.play)) {
+        for handler in leftovers
+            .iter()
+            .filter(|it| !lock(&self.records.reported_handlers).contains(&it.pending))
+        {
             if let Some(owner) = &handler.owner
                 && Box::pin(self.ownership_of(host, owner)).await == Ownership::Own
             {
-                let reason = format!("the host no longer has the play `{}`", handler.pending.play);
+                let play = &handler.pending.play;
+                let reason = if plays.contains(play) {
+                    "it no longer exists".to_owned()
+                } else {
+                    format!("the host no longer has the play `{play}`")
+                };
                 self.report_stranded_handler(handler, &reason, RENAME_HINT);
             }
         }

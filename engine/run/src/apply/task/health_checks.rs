@@ -47,25 +47,42 @@ pub(super) fn record_for_undo(ctx: &TaskContext<'_>, step: &Step, outcome: &Task
         // Later assertions would see the value that it has now.
         "set_fact" => {
             has_run
-                && wave_checks::reads_check(ctx, ctx.task.action.args.iter().map(|(_, node)| node))
+                && wave_checks::reads_check(
+                    ctx,
+                    ctx.task.action.args.iter().map(|(_, node)| node),
+                    false,
+                )
         }
         _ if has_run && (traits.runs_command || module == "raw") && is_retried(ctx) => true,
         _ => has_call && query_kind(ctx, module, &calls).is_some(),
     };
-    if is_check {
-        if found.is_empty() {
-            found.push(FoundCheck::Unrepeatable(ctx.task_info.name.clone()));
+    let unrepeatable = || FoundCheck::Unrepeatable(ctx.task_info.name.clone());
+    let is_query = !found.is_empty() || has_call && traits.runs_command;
+    // An undo registers one result, and a loop a list of them.
+    let is_single = ctx.task.looped.is_none();
+    let source = ctx.task.register.clone().filter(|_| is_query && !(is_check && is_single)).map(
+        |register| {
+            let check = found.last().filter(|_| is_single).cloned().unwrap_or_else(unrepeatable);
+            FoundCheck::Source { register, check: Box::new(check) }
+        },
+    );
+    if !is_check {
+        found.clear();
+        if outcome.changed == Changed::Yes && outcome.delegate.is_none() {
+            let is_service = traits.manages_service
+                || traits.controls_systemd_units
+                || traits.controls_workloads;
+            log.advance(
+                ctx.host,
+                ctx.batch.started,
+                if is_service { Phase::ServiceChanged } else { Phase::Changed },
+            );
         }
-        log.add(ctx.host, ctx.batch.started, found);
-    } else if outcome.changed == Changed::Yes && outcome.delegate.is_none() {
-        let is_service =
-            traits.manages_service || traits.controls_systemd_units || traits.controls_workloads;
-        log.advance(
-            ctx.host,
-            ctx.batch.started,
-            if is_service { Phase::ServiceChanged } else { Phase::Changed },
-        );
+    } else if found.is_empty() {
+        found.push(unrepeatable());
     }
+    found.extend(source);
+    log.add(ctx.host, ctx.batch.started, found);
 }
 
 fn is_retried(ctx: &TaskContext<'_>) -> bool {

@@ -40,6 +40,9 @@ pub struct Orphan {
     /// True if a task may still declare it, so that it waits for `engine project settle`.
     #[serde(default)]
     pub is_undecided: bool,
+    /// For an account, the orphaned files that need it.
+    #[serde(default)]
+    pub(super) owned_files: Vec<std::path::PathBuf>,
     /// The tree that it has left, if any.
     #[serde(default)]
     pub tree: Option<Tree>,
@@ -166,6 +169,8 @@ impl Orphan {
                 2
             }
             _ if self.id.part.is_some() => 3,
+            // A firewall is disabled before its rules go.
+            (Kind::UfwRule | Kind::Port, _) => 1,
             (Kind::Crontab, _) => 4,
             (Kind::User, _) => 5,
             // A mount follows its content, and precedes its mount point.

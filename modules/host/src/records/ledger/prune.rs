@@ -15,6 +15,7 @@ use super::owners::OtherOwners;
 use super::replay::{self, ModuleRegistry};
 use super::report::RunReport;
 use super::required_resources::RequiredResources;
+use super::service_removal;
 use super::tracker::Declaration;
 use crate::files::display_path;
 use crate::{Host, ModuleRun};
@@ -23,6 +24,8 @@ use protocol::kind::{Kind, Mechanism};
 use protocol::ledger::Run;
 use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 
 /// A claim of a task that the run did not declare.
 struct FormerClaim<'a> {
@@ -102,7 +105,14 @@ impl Ledger {
             .iter()
             .filter_map(|(id, claims)| search.describe_orphan(host, modules, id, claims))
             .collect();
-        super::references::keep_referenced(host, deployment, &report.scope, &mut orphans);
+        let unread_files = service_removal::decide(host, (self, deployment), &mut orphans);
+        super::references::keep_referenced(
+            host,
+            deployment,
+            &report.scope,
+            &unread_files,
+            &mut orphans,
+        );
         let unit_files = orphans
             .iter()
             .filter(|orphan| orphan.retention.is_none())
@@ -138,9 +148,30 @@ impl Ledger {
             orphan.is_companion |= is_of_leaver;
             !is_of_leaver || orphan.retention.is_none()
         });
+        add_files_of_users(host, &mut orphans);
         super::trees::describe(modules, &mut orphans, declarations);
         orphans.sort_by_cached_key(Orphan::removal_order);
         orphans
+    }
+}
+
+/// Lists, for each account of a service, the orphaned files that it owns. It stays as long as they do.
+fn add_files_of_users(host: &mut Host, orphans: &mut [Orphan]) {
+    let files = orphans.iter().filter(|it| {
+        it.entry.kind() == Kind::File && !it.is_companion && it.entry.account.is_none()
+    });
+    let files: Vec<PathBuf> = files.filter_map(|orphan| orphan.id.path()).collect();
+    for orphan in orphans.iter_mut().filter(|it| it.retention.is_none()) {
+        let Some(Ok(Some(user))) = orphan.user().map(|name| host.accounts().user(name)) else {
+            continue;
+        };
+        // A person's access must end, whatever files remain.
+        if ["/nologin", "/false"].iter().any(|shell| user.entry.shell.ends_with(shell)) {
+            let is_owned = |path: &&PathBuf| {
+                path.symlink_metadata().is_ok_and(|it| it.uid() == user.entry.uid)
+            };
+            orphan.owned_files = files.iter().filter(is_owned).cloned().collect();
+        }
     }
 }
 
@@ -235,8 +266,10 @@ impl OrphanSearch<'_> {
             .and_then(|path| super::orphan::unit_name(&path))
             .map(|unit| named_id(Kind::Unit.name(), &unit));
         // Only the removal of a named resource, a unit or a copy needs the task's arguments.
-        let needs_arguments =
-            id.is_named() || unit.is_some() || super::removal_check::copy_source(task).is_some();
+        let needs_arguments = id.is_named()
+            || unit.is_some()
+            || super::removal_check::copy_source(task)
+                .is_some_and(|it| !self.is_download(modules, it));
         Some(Orphan {
             task: task.summary(),
             label: format!("{} {}", entry.kind, entry.name),
@@ -247,6 +280,7 @@ impl OrphanSearch<'_> {
             is_companion,
             is_incidental: claims.iter().all(|claim| claim.is_incidental),
             tree: None,
+            owned_files: Vec::new(),
             is_created: entry.origin == Origin::Created && entry.kind != EDIT_KIND,
             id: id.clone(),
             entry: entry.clone(),
@@ -305,9 +339,11 @@ impl OrphanSearch<'_> {
         };
         match entry.origin {
             _ if entry.kind().is_service() => {
-                return Some(Retention::permanent(
-                    "prune only stops a service whose unit file this project created",
-                ));
+                return Some(Retention::permanent(if entry.kind() == Kind::Unit {
+                    service_removal::NOT_STARTED_REASON
+                } else {
+                    "prune stops only the services of systemd"
+                }));
             }
             Origin::Existing if self.is_left_by_creator(id) => {}
             Origin::Unknown => {
@@ -362,6 +398,17 @@ impl OrphanSearch<'_> {
                 .task_that_needs(host, modules, id)
                 .map(|name| Retention::temporary(format!("the task `{name}` relies on it"))),
         }
+    }
+
+    /// Returns true if a task has downloaded or unpacked this path, so that a copy of it is no loss.
+    fn is_download(&self, modules: ModuleRegistry<'_>, path: &str) -> bool {
+        let id = ResourceId::of_path(Path::new(path));
+        self.deployment.resources.get(&id).is_some_and(|entry| entry.origin == Origin::Created)
+            && self.deployment.tasks.iter().any(|task| {
+                let traits = (modules.traits)(&task.module);
+                (traits.downloads_content || traits.fills_directory && !traits.sets_whole_content)
+                    && task.claims.iter().any(|claim| claim.id == id)
+            })
     }
 
     /// Returns true if another project created the resource, and a prune or destroy of that project

@@ -10,16 +10,20 @@ use crate::Host;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
 use protocol::kind::Kind;
 use protocol::listing::{ListingBuilder, ListingEntry, ListingEntryKind};
+use protocol::model::resource::ResourceId;
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 /// A larger file is not a configuration file.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// Gives a retention to each orphan that is named by a declared file or part, or by a kept orphan.
+/// Gives a retention to each orphan that is named by a declared file or part, or by a kept orphan
+/// other than the `unread_files`.
 pub(super) fn keep_referenced(
     host: &mut Host,
     deployment: &Deployment,
     scope: &RunScope,
+    unread_files: &HashSet<ResourceId>,
     orphans: &mut [Orphan],
 ) {
     let removable = orphans.iter().enumerate();
@@ -55,7 +59,8 @@ pub(super) fn keep_referenced(
         read_declared(host, scope, files.into_iter(), keep_named);
     }
     // A file that is kept because of a reference keeps the paths that it names in turn.
-    let mut unread: Vec<usize> = (0..orphans.len()).collect();
+    let mut unread: Vec<usize> =
+        (0..orphans.len()).filter(|at| !unread_files.contains(&orphans[*at].id)).collect();
     while let Some(index) = unread.pop() {
         let orphan = &orphans[index];
         let Some((path, text)) = orphan.id.path().zip(kept_text(host, orphan)) else { continue };

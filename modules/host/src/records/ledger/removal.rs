@@ -75,6 +75,10 @@ pub(super) fn prepare(
                     ("enabled".into(), false.into()),
                 ]),
             ),
+            (None, _) if orphan.entry.kind() == Kind::Ufw => RemovalStep::Run(
+                "ufw".into(),
+                Map::from_iter([("state".into(), "disabled".into())]),
+            ),
             (None, Mechanism::Mount) => RemovalStep::RemoveMount,
             (None, _) if orphan.kind() == MEMBERSHIP_KIND => RemovalStep::RemoveMembership,
             (None, mechanism) if mechanism != Mechanism::Crontab && orphan.id.is_named() => {
@@ -107,6 +111,14 @@ pub(super) fn prepare(
 
 /// Prepares to remove a user, unless the account was modified or has joined another group.
 fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<RemovalStep, ModuleError> {
+    for path in &orphan.owned_files {
+        if compare::stat(host, path)?.is_some() {
+            return Ok(RemovalStep::Keep(Retention::temporary(format!(
+                "it owns {}, which is kept",
+                path.display()
+            ))));
+        }
+    }
     let current = compare::user_profile(host, &orphan.change_name)?;
     if orphan.entry.profile.as_ref().zip(current).is_some_and(|(old, current)| {
         old.fields != current.fields || !current.groups.is_subset(&old.groups)

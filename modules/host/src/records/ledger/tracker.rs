@@ -714,8 +714,15 @@ impl Host {
             return;
         }
         tracker.declaration.changed = true;
-        let existed = change.action != Action::Create;
         let kind = change.kind.get();
+        // A project owns the state of a unit that it has started first.
+        let is_start = kind == Kind::Unit
+            && change.fields.iter().any(|field| {
+                field.name == "state"
+                    && field.before.as_str() == Some("inactive")
+                    && field.after.as_str() != Some("stopped")
+            });
+        let existed = change.action != Action::Create && !is_start;
         if kind == Kind::Crontab {
             tracker
                 .findings

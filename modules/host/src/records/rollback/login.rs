@@ -32,6 +32,11 @@ pub(super) fn has_directory_login() -> bool {
     controller_login().is_some_and(|login| login.is_directory_user)
 }
 
+/// Returns the port on which the controller has connected, or else the usual one.
+pub(in crate::records) fn ssh_port() -> u16 {
+    ssh_connection().map_or(22, |connection| connection.server_port)
+}
+
 /// Finds the login once, from the ancestor processes.
 fn find_login() -> Option<&'static Result<Login, String>> {
     static LOGIN: OnceLock<Option<Result<Login, String>>> = OnceLock::new();
@@ -40,8 +45,8 @@ fn find_login() -> Option<&'static Result<Login, String>> {
             (name_service::user(Key::Name(&name)).ok_or(name), None)
         } else {
             let uid = ssh_login_uid()?;
-            let port = ssh_connection().map_or(22, |connection| connection.server_port);
-            (name_service::user(Key::Id(uid)).ok_or_else(|| uid.to_string()), Some(port))
+
+            (name_service::user(Key::Id(uid)).ok_or_else(|| uid.to_string()), Some(ssh_port()))
         };
         Some(user.map(|user| Login {
             is_directory_user: name_service::local_user(Key::Name(&user.name)).is_none(),

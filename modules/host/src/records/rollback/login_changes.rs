@@ -286,7 +286,7 @@ pub(super) fn is_ssh_server_unit(name: &str) -> bool {
 }
 
 /// Returns true if a unit is an SSH, login, network or firewall service.
-fn unit_affects_login(name: &str) -> bool {
+pub(in crate::records) fn unit_affects_login(name: &str) -> bool {
     is_network_unit(name)
         || is_ssh_server_unit(name)
         || unit_stem(name) == "sssd"

@@ -215,7 +215,9 @@ pub(super) fn require_own_run(
     controller: Option<&str>,
 ) -> Result<(), Vec<Diagnostic>> {
     let stored = || histories.iter().flat_map(HostHistory::runs_with_undo_data);
-    let Some(last) = selected.last() else { return Ok(()) };
+    let Some(last) = selected.iter().rfind(|id| stored().any(|run| run.id == **id)) else {
+        return Ok(());
+    };
     let is_own = stored().any(|run| {
         run.id == *last && controller.is_some() && run.controller.as_deref() == controller
     });

@@ -162,6 +162,7 @@ impl Batch {
         match decision {
             Decision::Wait => {}
             Decision::Keep(reason) => {
+                lock(&run.records.reported_handlers).insert(pending.clone());
                 run.warn(warning(&format!("stays pending: {reason}")).hint(hint));
             }
             Decision::Missing if self.inherited_change(host, name).is_some() => {

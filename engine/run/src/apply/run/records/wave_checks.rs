@@ -1,7 +1,9 @@
 //! Collects the health checks of a rolling update's waves, so that an undo can repeat them.
 
 use crate::apply::run::secret_arguments::has_secret_key;
+use crate::graph::dependents::words;
 use host::ledger::undo::{CheckAction, CheckQuery, WaveCheck, WaveChecks};
+use indexmap::IndexSet;
 use language::locks::lock;
 use serde_json::Value as Json;
 use std::collections::HashMap;
@@ -34,6 +36,11 @@ pub(crate) enum FoundCheck {
     Repeatable(Box<WaveCheck>),
     /// The name of a task that may change something, or that has a secret.
     Unrepeatable(String),
+    /// A task that is a check only if a later assertion reads the variable that it registers.
+    Source {
+        register: String,
+        check: Box<FoundCheck>,
+    },
 }
 
 /// What the calls of a running task have shown about it as a check.
@@ -93,13 +100,19 @@ impl CheckLog {
         });
     }
 
-    /// Returns the variables that hold the results of the wave's repeatable checks.
-    pub(crate) fn registered_names(&self, host: &str, batch: u64) -> Vec<String> {
+    /// Returns the variables that hold the results of the wave's checks, and possibly those of its sources.
+    pub(crate) fn registered_names(
+        &self,
+        host: &str,
+        batch: u64,
+        has_sources: bool,
+    ) -> Vec<String> {
         let name = |found: &FoundCheck| match found {
             FoundCheck::Repeatable(check) => match &check.action {
                 CheckAction::Query(query) => query.register.clone(),
                 _ => None,
             },
+            FoundCheck::Source { register, .. } => has_sources.then(|| register.clone()),
             FoundCheck::Unrepeatable(_) => None,
         };
         self.with_host(host, batch, |checks| checks.current.iter().filter_map(name).collect())
@@ -116,10 +129,34 @@ impl CheckLog {
     pub(crate) fn of_host(&self, host: &str) -> WaveChecks {
         let (hosts, mut all) = (lock(&self.0), WaveChecks::default());
         let Some(checks) = hosts.get(host) else { return all };
+        let mut sources: HashMap<&str, &FoundCheck> = HashMap::new();
         for found in checks.of_earlier_batches.iter().chain(&checks.current) {
-            match found.clone() {
-                FoundCheck::Repeatable(check) => all.repeatable.push(*check),
-                FoundCheck::Unrepeatable(name) => _ = all.unrepeatable.insert(name),
+            match found {
+                FoundCheck::Source { register, check } => _ = sources.insert(register, check),
+                FoundCheck::Unrepeatable(name) => _ = all.unrepeatable.insert(name.clone()),
+                FoundCheck::Repeatable(check) => {
+                    if let CheckAction::Query(CheckQuery { register: Some(name), .. }) =
+                        &check.action
+                    {
+                        sources.remove(name.as_str());
+                    }
+                    let conditions = check.action.conditions();
+                    let read: IndexSet<&str> =
+                        conditions.iter().flat_map(|text| words(text)).collect();
+                    let needed =
+                        read.iter().filter_map(|name| sources.get(name)).map(
+                            |source| match source {
+                                FoundCheck::Repeatable(source) => Some((**source).clone()),
+                                _ => None,
+                            },
+                        );
+                    match needed.collect::<Option<Vec<_>>>() {
+                        Some(needed) => {
+                            all.repeatable.extend(needed.into_iter().chain([(**check).clone()]))
+                        }
+                        None => _ = all.unrepeatable.insert(check.name.clone()),
+                    }
+                }
             }
         }
         all
@@ -146,11 +183,13 @@ fn is_safe_query(query: &CheckQuery) -> bool {
             .iter()
             .any(|safe| method.as_str().is_some_and(|it| it.eq_ignore_ascii_case(safe)))
     };
-    let may_delegate = modules::registry::traits(module).is_health_check
+    let traits = modules::registry::traits(module);
+    let may_delegate = traits.is_health_check
         && args.keys().all(|name| DELEGABLE_ARGUMENTS.contains(&name.as_str()));
     modules::registry::is_read_only(module)
         && args.get("method").is_none_or(is_safe_method)
-        && !["src", "dest"].iter().any(|name| args.contains_key(*name))
+        && !(traits.sends_http_request
+            && ["src", "dest"].iter().any(|name| args.contains_key(*name)))
         && !args.iter().any(has_secret_entry)
         && (delegate.is_none() || may_delegate)
 }

@@ -1,0 +1,111 @@
+//! A task that depends on a change is that change's handler.
+
+use super::{APPLY, UNDO, project, write_playbook};
+use crate::support::launcher;
+use crate::support::project::Project;
+
+const WRITE: &str =
+    "{name: Write, copy: {dest: '{{ root }}/conf', content: '{{ release }}'}, register: table}";
+const COMPILE: &str = "{name: Compile, shell: 'cp {{ root }}/conf {{ root }}/db; echo ran >>{{ root }}/log', when: table is changed}";
+const GATE: &str = "{assert: {that: is_open | default(true) | bool}}";
+
+fn site(keywords: &str, tasks: &[&str]) -> Project {
+    let project = project();
+    write_playbook(&project, keywords, tasks);
+    project
+}
+
+fn apply(project: &Project, code: i32, variables: &str) -> String {
+    let options: Vec<String> = variables.split(' ').map(|it| format!("-e {it}")).collect();
+    project.run(code, &format!("{APPLY} {}", options.join(" ")))
+}
+
+#[test]
+fn reverting_the_commit_after_an_undo_runs_the_dependents_once() {
+    for compile in [COMPILE.to_owned(), COMPILE.replace("when:", "changed_when: false, when:")] {
+        let project = site("", &[WRITE, &compile]);
+        apply(&project, 0, "release=good");
+        apply(&project, 0, "release=bad");
+        project.run(2, UNDO);
+        assert!(project.run(2, "drift -i hosts").contains("when table is changed"));
+        assert!(
+            project.run(0, "plan -i hosts -e release=good").contains("`Write` counts as changed")
+        );
+        for _ in 0..2 {
+            apply(&project, 0, "release=good");
+            assert_eq!(
+                (project.lines("a/db").concat(), project.lines("a/log").len()),
+                ("good".into(), 3)
+            );
+        }
+        project.run(0, "drift -i hosts");
+    }
+}
+
+#[test]
+fn a_retry_runs_only_the_dependents_that_a_failure_has_skipped() {
+    let template =
+        "{name: Write, template: {src: conf.j2, dest: '{{ root }}/conf'}, register: table}";
+    let items = COMPILE
+        .replace("when: table is changed", "when: item.changed, loop: '{{ table.results }}'");
+    let looped = WRITE.replace("register", "loop: [1], register");
+    for tasks in [
+        [WRITE, GATE, COMPILE],
+        [WRITE, COMPILE, GATE],
+        [template, GATE, COMPILE],
+        [&looped, GATE, &items],
+    ] {
+        let project = site("", &tasks);
+        project.write("conf.j2", "{{ release }}");
+        apply(&project, 3, "release=one is_open=false");
+        for _ in 0..2 {
+            apply(&project, 0, "release=one");
+            assert_eq!(project.lines("a/log"), ["ran"], "{tasks:?}");
+        }
+    }
+}
+
+#[test]
+fn a_saved_plan_and_a_resume_run_them_too() {
+    for commands in [
+        &["plan -i hosts -e release=one --out plan.json", "apply plan.json -e release=one"][..],
+        &["apply -i hosts --yes -e release=one --resume"],
+    ] {
+        let project = site("", &[WRITE, GATE, COMPILE]);
+        apply(&project, 3, "release=one is_open=false");
+        commands.iter().for_each(|command| _ = project.run(0, command));
+        apply(&project, 0, "release=one");
+        assert_eq!(project.lines("a/log"), ["ran"], "{commands:?}");
+    }
+}
+
+#[test]
+fn other_changes_leave_work_and_repeat_nothing() {
+    let create =
+        "{name: Create, file: {path: '{{ root }}/data', state: directory}, register: table}";
+    let project = site("", &[create, GATE, COMPILE]);
+    apply(&project, 3, "is_open=false");
+    assert!(apply(&project, 2, "is_open=true").contains("do their work yourself"));
+    assert!(!project.path("a/log").exists());
+    let mut discard =
+        launcher::isolated(project.path(""), project.path(""), project.path(".state"));
+    discard.args([
+        "handlers",
+        "discard",
+        "-i",
+        "hosts",
+        "--handler",
+        "when table is changed (Create)",
+    ]);
+    launcher::run(&mut discard, 0);
+    apply(&project, 0, "is_open=true");
+}
+
+#[test]
+fn a_change_that_changed_when_denies_leaves_no_record() {
+    let project =
+        site("", &[&WRITE.replace("register", "changed_when: 1 > 2, register"), GATE, COMPILE]);
+    apply(&project, 3, "release=one is_open=false");
+    apply(&project, 0, "release=one");
+    assert!(!project.path("a/log").exists());
+}

@@ -1,0 +1,270 @@
+//! Decides which services and firewalls a prune stops, so that it removes a whole thing or keeps a
+//! working one.
+
+use super::ids::named_id;
+use super::model::{Deployment, Ledger, Origin, ResourceRecord, TaskRecord, TaskStatus};
+use super::orphan::{Orphan, Retention};
+use super::removal_check::package_that_needs;
+use crate::Host;
+use crate::packages::without_architecture;
+use crate::records::rollback;
+use crate::services::systemd::Scope;
+use protocol::kind::Kind;
+use protocol::model::resource::ResourceId;
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+
+/// The name of both ufw's package and its state.
+const UFW: &str = "ufw";
+const UFW_SETTINGS: &str = "/etc/ufw/ufw.conf";
+
+/// How the names of further units start that a host may need to be reached.
+const NETWORK_PREFIXES: [&str; 9] = [
+    "dbus",
+    "dhc",
+    "engine",
+    "netbird",
+    "openvpn",
+    "strongswan",
+    "systemd-",
+    "tailscale",
+    "zerotier",
+];
+
+/// A systemd unit, with what provides it.
+struct Service {
+    name: String,
+    file: PathBuf,
+    package: Option<String>,
+    is_running: bool,
+}
+
+impl Service {
+    fn observe(host: &mut Host, name: &str) -> Option<Service> {
+        let unit = host.units(Scope::System).observe(name).ok().filter(|unit| unit.exists())?;
+        let file = PathBuf::from(unit.property("FragmentPath"));
+        // A package may list the file with or without `/usr`.
+        let without_usr = file.strip_prefix("/usr").map(|rest| Path::new("/").join(rest));
+        let mut package = None;
+        for path in [file.clone()].into_iter().chain(without_usr) {
+            package = package.or(package_that_needs(host, Kind::File, path.to_str()?).ok()?);
+        }
+        Some(Service { name: name.to_owned(), file, package, is_running: unit.is_running() })
+    }
+
+    /// Returns true for a path in the service's directory below `/etc`, as `/etc/redis` is for
+    /// `redis-server.service`.
+    fn is_configured_by(&self, path: &Path) -> bool {
+        let names = [self.name.as_str()].into_iter().chain(self.package.as_deref());
+        configuration_name(path).is_some_and(|directory| {
+            names.into_iter().any(|name| {
+                name.strip_prefix(directory)
+                    .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-', '@']))
+            })
+        })
+    }
+}
+
+/// Returns `nginx` for `/etc/nginx/conf.d/shop.conf`, `/etc/nginx.conf` or `/etc/default/nginx`.
+fn configuration_name(path: &Path) -> Option<&str> {
+    let rest = path.strip_prefix("/etc/default").or(path.strip_prefix("/etc")).ok()?;
+    rest.iter().next()?.to_str()?.split('.').next().filter(|name| !name.is_empty())
+}
+
+/// What the tasks of all owners still declare, and which packages have left with this one's tasks.
+struct Declared<'a> {
+    ids: HashSet<&'a ResourceId>,
+    packages: HashSet<&'a str>,
+    /// The packages that the deployment has installed, and that no remaining task needs.
+    dropped_packages: HashSet<&'a str>,
+}
+
+impl<'a> Declared<'a> {
+    fn new(ledger: &'a Ledger, deployment: &'a Deployment) -> Declared<'a> {
+        let is_dropped = |task: &&TaskRecord| matches!(task.status, TaskStatus::Dropped(_));
+        let package_name = |owner: &'a Deployment, id: &ResourceId| {
+            let entry =
+                owner.resources.get(id).filter(|it| it.kind() == Kind::Package && !it.absent);
+            entry.map(|entry| (without_architecture(&entry.name), entry.origin))
+        };
+        let (mut ids, mut packages) = (HashSet::new(), HashSet::new());
+        for owner in &ledger.deployments {
+            for claim in owner.tasks.iter().filter(|it| !is_dropped(it)).flat_map(|it| &it.claims) {
+                ids.insert(&claim.id);
+                packages.extend(package_name(owner, &claim.id).map(|(name, _)| name));
+            }
+        }
+        let mut dropped_packages = HashSet::new();
+        for task in deployment.tasks.iter().filter(is_dropped) {
+            let own = task.claims.iter().filter_map(|claim| package_name(deployment, &claim.id));
+            // The task's other packages may be dependencies of one that stays.
+            if task.primary_claims().any(|claim| ids.contains(&claim.id)) {
+                packages.extend(own.map(|(name, _)| name));
+            } else {
+                let installed = own.filter(|(_, origin)| *origin == Origin::Created);
+                dropped_packages.extend(installed.map(|(name, _)| name));
+            }
+        }
+        dropped_packages.retain(|name| !packages.contains(name));
+        Declared { ids, packages, dropped_packages }
+    }
+
+    fn has_dropped_package_of(&self, service: &Service) -> bool {
+        service.package.as_deref().is_some_and(|name| self.dropped_packages.contains(name))
+    }
+
+    /// Returns why a service must keep running, although no task declares its state.
+    fn reason_to_keep(&self, service: &Service) -> Option<Retention> {
+        if rollback::unit_affects_login(&service.name)
+            || NETWORK_PREFIXES.iter().any(|it| service.name.starts_with(it))
+        {
+            return Some(Retention::permanent(
+                "prune never stops SSH, the network or a firewall service",
+            ));
+        }
+        if let Some(package) = service.package.as_deref().filter(|it| self.packages.contains(it)) {
+            return Some(Retention::claimed(format!("its package {package} is still declared")));
+        }
+        let mut paths = self.ids.iter().filter_map(|id| id.whole().path());
+        let path = paths.find(|path| service.is_configured_by(path) || *path == service.file)?;
+        Some(Retention::claimed(format!("its file {} is still declared", path.display())))
+    }
+}
+
+/// Returns true if prune keeps an orphan only because it cannot remove it.
+fn is_unremovable(orphan: &Orphan) -> bool {
+    orphan.retention.as_ref().is_some_and(|kept| kept.is_permanent && !kept.reason.is_empty())
+}
+
+/// Decides about the services and the firewall among the orphans, and adds the services whose
+/// configuration is among them. Returns the files that stay, and that no service will read.
+pub(super) fn decide(
+    host: &mut Host,
+    (ledger, deployment): (&Ledger, &Deployment),
+    orphans: &mut Vec<Orphan>,
+) -> HashSet<ResourceId> {
+    let is_relevant =
+        |it: &Orphan| matches!(it.entry.kind(), Kind::Unit | Kind::Package | Kind::Ufw);
+    let mut unread_files = HashSet::new();
+    if !orphans.iter().any(is_relevant) {
+        return unread_files;
+    }
+    let declared = Declared::new(ledger, deployment);
+    decide_firewall(&declared, orphans);
+    if !host.runs_systemd() {
+        return unread_files;
+    }
+    let unnamed = unnamed_services(host, &declared, orphans);
+    orphans.extend(unnamed);
+    for index in 0..orphans.len() {
+        let orphan = &orphans[index];
+        let is_candidate = orphan.entry.kind() == Kind::Unit && is_unremovable(orphan);
+        let Some(service) =
+            is_candidate.then(|| Service::observe(host, &orphan.change_name)).flatten()
+        else {
+            continue;
+        };
+        let has_own_package = declared.has_dropped_package_of(&service);
+        // A unit whose file a task has written goes or stays with that file.
+        let has_own_file = deployment.resources.contains_key(&ResourceId::of_path(&service.file));
+        if has_own_file || !has_own_package && orphan.entry.origin != Origin::Created {
+            continue;
+        }
+        orphans[index].retention = declared.reason_to_keep(&service);
+        if orphans[index].retention.is_some() || !has_own_package {
+            continue;
+        }
+        // What the project has overwritten was the package's default.
+        for file in orphans.iter_mut().filter(|it| is_unremovable(it)) {
+            if file.id.whole().path().is_some_and(|path| service.is_configured_by(&path)) {
+                file.retention = Some(Retention::claimed(format!(
+                    "it stays with the package of {}, which is stopped",
+                    service.name
+                )));
+                unread_files.insert(file.id.clone());
+            }
+        }
+    }
+    unread_files
+}
+
+/// Returns the running services that no task has named, if their package and configuration are orphans.
+fn unnamed_services(host: &mut Host, declared: &Declared<'_>, orphans: &[Orphan]) -> Vec<Orphan> {
+    let mut found = Vec::new();
+    for package in orphans.iter().filter(|it| it.is_package() && !it.is_companion) {
+        let name = format!("{}.service", without_architecture(&package.entry.name));
+        let id = named_id(Kind::Unit.name(), &name);
+        let is_named = declared.ids.contains(&id) || orphans.iter().any(|orphan| orphan.id == id);
+        let Some(service) = (!is_named).then(|| Service::observe(host, &name)).flatten() else {
+            continue;
+        };
+        let configuration = orphans.iter().find(|orphan| {
+            orphan.retention.as_ref().is_none_or(|kept| !kept.is_claimed)
+                && orphan.id.whole().path().is_some_and(|path| service.is_configured_by(&path))
+        });
+        let should_stop = service.is_running
+            && declared.has_dropped_package_of(&service)
+            && declared.reason_to_keep(&service).is_none();
+        let Some(configuration) = configuration.filter(|_| should_stop) else { continue };
+        let kind = Kind::Unit.name().to_owned();
+        found.push(Orphan {
+            label: format!("{kind} {name}"),
+            change_name: name.clone(),
+            id,
+            entry: ResourceRecord {
+                kind,
+                name,
+                origin: Origin::Created,
+                ..ResourceRecord::default()
+            },
+            retention: Some(Retention::permanent(NOT_STARTED_REASON)),
+            record: TaskRecord {
+                source: configuration.record.source.clone(),
+                role: configuration.record.role.clone(),
+                ..TaskRecord::default()
+            },
+            ..package.clone()
+        });
+    }
+    found
+}
+
+pub(super) const NOT_STARTED_REASON: &str =
+    "this project has neither installed it nor started it first";
+
+/// Disables ufw if it leaves with its package. Otherwise, an enabled ufw keeps its rules for SSH.
+fn decide_firewall(declared: &Declared<'_>, orphans: &mut [Orphan]) {
+    let is_state = |orphan: &Orphan| orphan.entry.kind() == Kind::Ufw && orphan.entry.name == UFW;
+    if !orphans.iter().any(is_state) {
+        return;
+    }
+    let is_rule = |kind: Kind| matches!(kind, Kind::UfwRule | Kind::Port);
+    let is_still_used = declared.ids.iter().any(|id| is_rule(id.kind()) || id.kind() == Kind::Ufw);
+    if declared.dropped_packages.contains(UFW) && !is_still_used {
+        for setting in orphans.iter_mut().filter(|it| it.entry.kind() == Kind::Ufw) {
+            // The policies have no effect once it is disabled.
+            setting.retention = (!is_state(setting)).then(|| Retention::permanent(""));
+        }
+        return;
+    }
+    let settings = std::fs::read_to_string(UFW_SETTINGS).unwrap_or_default();
+    let port = rollback::ssh_port().to_string();
+    let admits_ssh = |rule: &str| {
+        let mut words = rule.split([' ', '/', ',']);
+        let names_no_port =
+            !rule.contains(" port ") && !rule.contains(" app ") && rule.contains(" from ");
+        !rule.starts_with("deny")
+            && !rule.starts_with("reject")
+            && (names_no_port
+                || words.any(|word| [port.as_str(), "ssh", "OpenSSH"].contains(&word)))
+    };
+    if settings.lines().any(|line| line.trim() == "ENABLED=yes") {
+        for rule in
+            orphans.iter_mut().filter(|it| is_rule(it.entry.kind()) && admits_ssh(&it.entry.name))
+        {
+            rule.retention.get_or_insert(Retention::temporary(
+                "the firewall stays enabled, and SSH needs this rule",
+            ));
+        }
+    }
+}
