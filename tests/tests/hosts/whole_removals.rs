@@ -13,7 +13,8 @@ const SHOP_FILES: &str = r"mkdir -p etc/shop lib/systemd/system; echo default >e
     printf '[Service]\nExecStart=/bin/sleep infinity\n' >lib/systemd/system/shop.service
     printf '#!/bin/sh\nsystemctl start shop\n' >DEBIAN/postinst; chmod +x DEBIAN/postinst";
 /// Takes the files of the installed ufw, and makes dpkg forget it.
-const UFW_FILES: &str = "dpkg -L ufw | tar --no-recursion -cf - -T - 2>/dev/null | tar -x
+const UFW_FILES: &str =
+    "dpkg -L ufw | grep -vx /lib | tar --no-recursion -cf - -T - 2>/dev/null | tar -x
     rm /var/lib/dpkg/info/ufw.p*rm; dpkg --purge ufw";
 const FIREWALL: &str = "- ufw: {rule: allow, port: '22', proto: tcp}\n- ufw: {state: enabled}\n";
 

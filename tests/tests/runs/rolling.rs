@@ -127,7 +127,7 @@ fn resume_and_undo_restart_no_member_while_another_is_down() {
     assert_eq!(cluster.log_levels(), ["error", "info", ""]);
 
     cluster.run(0, "apply --limit node-2");
-    assert!(cluster.run(0, "undo --check").contains("the undo stops etcd.service"));
+    assert!(cluster.run(0, "undo --check").contains("the apply had only repaired it"));
 }
 
 #[test]

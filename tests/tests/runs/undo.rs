@@ -84,12 +84,12 @@ fn services_accounts_and_system_settings_are_restored() {
     let history: serde_json::Value = serde_json::from_str(&history).unwrap();
     let run = history.as_object().unwrap().values().next().unwrap()[0]["id"].as_str().unwrap();
 
-    let plan = engine(&["undo", "--yes"]).expect_exit(2).out;
+    let plan = engine(&["undo", "--yes", "--restore-revoked"]).expect_exit(2).out;
     assert!(plan.contains("may restore access") && plan.contains("package own-new"), "{plan}");
     assert_eq!(hosts.sh(0, STATE_SCRIPT), original);
-    engine(&["undo", "--yes", "--to", run]).expect_exit(0);
+    engine(&["undo", "--yes", "--restore-revoked", "--to", run]).expect_exit(0);
     assert_eq!(hosts.sh(0, STATE_SCRIPT), applied);
-    engine(&["undo", "--yes", "--remove-packages"]).expect_exit(0);
+    engine(&["undo", "--yes", "--restore-revoked", "--remove-packages"]).expect_exit(0);
     assert_eq!(hosts.sh(0, STATE_SCRIPT), original);
     assert_eq!(hosts.sh(0, "dpkg-query -W own-new 2>/dev/null || echo removed"), "removed\n");
 }
@@ -143,7 +143,7 @@ fn accounts_stay_consistent_with_their_files_and_packages() {
 
     run(&fixture, 0, "apply", "{group: {name: '{{ item }}'}, loop: [timers, unused]}");
     fixture.sh("dpkg-statoverride --add root timers 755 /usr/bin/timeout");
-    for (code, command) in [(2, "undo"), (0, "destroy")] {
+    for (code, command) in [(2, "undo"), (2, "destroy")] {
         assert!(run(&fixture, code, command, "").contains("the package coreutils needs it"));
         assert_eq!(fixture.sh("getent group timers unused | cut -d: -f1"), "timers");
     }
@@ -170,7 +170,10 @@ fn the_records_of_other_users_count() {
     let tasks = format!("{{user: {{name: joe}}}}, {}", write("notes", "joe"));
     run(&fixture, 0, "apply --project staff", &tasks);
     run(&fixture, 0, "apply --project staff --prune --prune-max 99", "{ping: }");
-    assert!(run(&fixture, 2, "undo --project staff", "").contains("any changes made as joe"));
+    assert!(
+        run(&fixture, 2, "undo --project staff --restore-revoked", "")
+            .contains("any changes made as joe")
+    );
 }
 
 #[test]

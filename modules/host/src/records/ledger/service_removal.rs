@@ -167,7 +167,10 @@ pub(super) fn decide(
         let has_own_package = declared.has_dropped_package_of(&service);
         // A unit whose file a task has written goes or stays with that file.
         let has_own_file = deployment.resources.contains_key(&ResourceId::of_path(&service.file));
-        if has_own_file || !has_own_package && orphan.entry.origin != Origin::Created {
+        let has_declared_package =
+            service.package.as_deref().is_some_and(|it| declared.packages.contains(it));
+        let is_own = has_own_package || orphan.entry.origin == Origin::Created;
+        if has_own_file || !is_own && !has_declared_package {
             continue;
         }
         orphans[index].retention = declared.reason_to_keep(&service);

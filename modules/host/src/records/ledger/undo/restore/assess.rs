@@ -143,12 +143,13 @@ fn content_of(state: &State) -> Option<&String> {
 }
 
 /// Returns true if an account would return, rejoin a group, or get back a way to log in.
-fn may_regain_login(current: &State, wanted: &Fields) -> bool {
+fn may_regain_login(user: &str, current: &State, wanted: &Fields) -> bool {
     let Some(current) = current else { return true };
     let groups: HashSet<&str> = field(current, "groups").split(',').collect();
     let differs = |name: &&str| wanted.get(*name).is_some_and(|old| old != field(current, name));
     field(wanted, "groups").split_terminator(',').any(|group| !groups.contains(group))
-        || ["group", "expires", CONTENT_FIELD].iter().any(differs)
+        || ["expires", CONTENT_FIELD].iter().any(differs)
+        || differs(&"group") && field(wanted, "group") != user
         || differs(&"locked") && field(current, "locked") == "true"
         || differs(&"shell")
             && ["/nologin", "/false"].iter().any(|it| field(current, "shell").ends_with(it))
@@ -213,7 +214,7 @@ impl<'a> Assessor<'a, '_> {
                 None => Ok(()),
             };
         };
-        item.restores_access = kind == Kind::User && may_regain_login(&current, wanted);
+        item.restores_access = kind == Kind::User && may_regain_login(name, &current, wanted);
         item.is_partial |= content_of(&current) != content_of(&target.state)
             && self.restorer.saved_content(wanted, changes).is_err();
         let id_field = if kind == Kind::User { "uid" } else { "gid" };
