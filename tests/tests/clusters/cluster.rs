@@ -546,7 +546,7 @@ fn a_recent_build_forms_a_cluster_whose_chain_is_protected() {
     assert!(back_up().expect_exit(3).err.contains("has other keys"));
     assert_eq!(backup(), saved);
 
-    engine(&["destroy", "--yes"], &[]).expect_exit(0);
+    engine(&["destroy", "--yes"], &[]).expect_exit(2);
     poll_until(|| sandbox.sh("ss -Hltn").is_empty().then_some(())).expect("a node still runs");
     engine(&["apply", "--yes"], &["-e", "loom_state=absent"]).expect_exit(0);
 }

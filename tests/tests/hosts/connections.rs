@@ -142,6 +142,7 @@ fn errors_are_reported() {
     settings.add_filter(&case.directory.path().to_string_lossy(), "[folder]");
     settings.add_filter(&case.hosts.directory().to_string_lossy(), "[hosts]");
     settings.add_filter(r"SHA256:[\w+/]+", "SHA256:[key]");
+    settings.add_filter(r"Run \d{8}T\S+\n", "");
     // A worker adds its name to the errors that it reports.
     settings.add_filter("note: worker `worker`\n", "");
     let expect = |name: &str, run: Run| {

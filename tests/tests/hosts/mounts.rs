@@ -34,7 +34,7 @@ fn destroy_removes_only_the_mounts_that_the_project_created() {
     .concat();
     fixture.converge(&tasks);
     fixture.sh("echo data >/srv/used/unmanaged");
-    let destroyed = output(&fixture, &["destroy", "--yes"], &tasks);
+    let destroyed = fixture.engine(&["destroy", "--yes"], &tasks).expect_exit(2).printed();
     assert_eq!(mounts(&fixture), "/srv/listed /srv/used / /srv/listed /srv/used", "{destroyed}");
     assert_eq!(fixture.sh("ls -m /srv; cat /srv/used/unmanaged"), "listed, used\ndata");
     assert!(destroyed.contains("unmanaged, which unmounting would destroy"), "{destroyed}");

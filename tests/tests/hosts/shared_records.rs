@@ -99,7 +99,7 @@ fn accounts_are_revoked_and_restored_despite_obstacles() {
     let swap =
         "tasks: [user: {name: former, state: absent, remove: true}, user: {name: next, uid: 3000}]";
     engine("root", swap, 0, "apply --yes --project swap");
-    engine("root", swap, 0, "undo --yes --project swap");
+    engine("root", swap, 0, "undo --yes --project swap --restore-revoked");
     assert_eq!(hosts.sh(0, "stat -c %U:%G /home/former/notes; ! id next"), "former:former\n");
 }
 
@@ -157,7 +157,7 @@ fn destroy_keeps_what_an_rpm_or_another_project_needs() {
     engine("root", play, 0, "destroy --yes --project one");
     hosts.sh(0, "nft list ruleset | grep 'dport 8443' && getent group spare");
     assert!(
-        engine("root", play, 0, "destroy --yes --project two")
+        engine("root", play, 2, "destroy --yes --project two")
             .contains("the package shop needs it")
     );
     hosts.sh(

@@ -75,6 +75,18 @@ fn only_a_service_that_the_project_started_first_is_stopped() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn a_service_stays_for_a_declared_unit_that_requires_it() {
+    let host = HostFixture::new(&[]);
+    build_package(&host, "shop", SHOP_FILES);
+    let front =
+        "- systemd_unit: {name: front, argv: [sleep, infinity], unit: {Requires: shop.service}}\n";
+    host.engine(&APPLY, &[INSTALL, START, front].concat()).expect_exit(0);
+    host.engine(&PRUNE, front).expect_exit(0);
+    assert_eq!([state_of(&host, "shop"), state_of(&host, "front")], ["active"; 2]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn a_service_account_stays_with_its_edited_program() {
     let host = HostFixture::new(&[]);
     let tasks = "- user: {name: agent, system: true, shell: /usr/sbin/nologin, create_home: false}\n\

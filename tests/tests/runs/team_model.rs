@@ -247,6 +247,21 @@ impl Team {
         assert!(!prunes || revoked_key.is_none(), "{revoked_key:?} was not pruned");
     }
 
+    /// Returns the ID that an operator who did not make the apply must pass to the undo.
+    fn last_changing_run(&self, playbook: &str) -> String {
+        let (operator, stage) = (OPERATORS[0], STAGES[self.stage]);
+        let plan = |option: &str| {
+            let command = format!("undo {playbook} --check -i {stage}.yaml -u {operator}{option}");
+            self.program(operator, &command).run().expect_exit(0).out
+        };
+        let whole = plan("");
+        let heading = whole.split("\n\n").next().unwrap();
+        let mut ids = heading.rsplit([' ', ',', '\n']).filter(|word| word.contains("Z-"));
+        ids.find(|id| !plan(&format!(" --run {id}")).contains("has changed nothing"))
+            .unwrap()
+            .to_owned()
+    }
+
     fn destroy(&mut self) {
         self.run("destroy site.yaml", 0);
         // A destroy states that it leaves the changes of delegated tasks.
@@ -277,7 +292,11 @@ impl Team {
         }
         if undoes {
             let is_partial = matches!(event, Event::Move | Event::Reboot);
-            self.run(&format!("undo {playbook}"), if is_partial { 2 } else { 0 });
+            let run = self.last_changing_run(playbook);
+            self.run(
+                &format!("undo {playbook} --restore-revoked --run {run}"),
+                if is_partial { 2 } else { 0 },
+            );
             assert_eq!(self.files(self.stage), before, "the undo is incomplete");
         }
     }

@@ -91,8 +91,9 @@ impl TaskContext<'_> {
 
     /// Returns the later tasks that run if this one reports a change.
     pub(crate) fn dependents(&self) -> Option<Arc<Dependents>> {
-        self.task.register.as_ref().filter(|_| self.run.options.records_pending_handlers)?;
-        self.batch.dependents_of(self.host, self.task_info.id)
+        let variable =
+            self.task.register.as_ref().filter(|_| self.run.options.records_pending_handlers)?;
+        self.batch.dependents_of(self.host, self.task_info.id, variable)
     }
 
     pub(crate) fn to_pending(&self, handler: String, run: String) -> PendingHandler {

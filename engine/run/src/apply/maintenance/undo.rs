@@ -152,7 +152,9 @@ impl Run {
             timeline::require_own_run(&histories, &runs, self.controller_id().as_deref())?;
         }
         if let (UndoTarget::Apply(id), []) = (&target, runs.as_slice()) {
+            let earlier = timeline::explain_earlier_attempts(&histories, std::slice::from_ref(id));
             lock(&undo.notes).push(format!("The run {id} has changed nothing on these hosts."));
+            lock(&undo.notes).extend(earlier);
         }
         *lock(&undo.target) = UndoTarget::Runs(runs.clone());
 

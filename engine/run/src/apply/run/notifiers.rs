@@ -59,6 +59,8 @@ pub(crate) struct PlayOutline {
     keys: HashMap<u32, Arc<str>>,
     /// For each included step, the digests of the includes that led to it.
     include_chains: HashMap<u32, Arc<[String]>>,
+    /// The `Step::awaited_changes` of all steps.
+    pub(crate) awaited_changes: HashSet<String>,
 }
 
 impl PlayOutline {
@@ -69,6 +71,7 @@ impl PlayOutline {
             included: HashMap::new(),
             keys,
             include_chains: HashMap::new(),
+            awaited_changes: steps.iter().flat_map(|step| step.awaited_changes()).collect(),
         }
     }
 
@@ -93,6 +96,7 @@ impl PlayOutline {
             .chain(include.task().map(|task| definition_digest(task)))
             .collect();
         self.include_chains.extend(steps.iter().map(|step| (step.id, chain.clone())));
+        self.awaited_changes.extend(steps.iter().flat_map(|step| step.awaited_changes()));
         let steps = assign_keys(steps, &format!("{key}[{item_index}]"), &mut self.keys);
         let hosts = hosts.iter().cloned().collect();
         self.included.entry(include.id).or_default().push(Included { hosts, steps });

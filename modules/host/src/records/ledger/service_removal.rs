@@ -11,7 +11,7 @@ use crate::records::rollback;
 use crate::services::systemd::Scope;
 use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 /// The name of both ufw's package and its state.
@@ -31,12 +31,18 @@ const NETWORK_PREFIXES: [&str; 9] = [
     "zerotier",
 ];
 
+/// The units whose names differ from those of the modules that need them.
+const SERVERS_OF_MODULES: [(&str, &str); 4] =
+    [("containerd", "docker"), ("crond", "cron"), ("mariadb", "mysql"), ("mysqld", "mysql")];
+
 /// A systemd unit, with what provides it.
 struct Service {
     name: String,
     file: PathBuf,
     package: Option<String>,
     is_running: bool,
+    /// The units that would stop with it.
+    dependents: Vec<String>,
 }
 
 impl Service {
@@ -49,20 +55,31 @@ impl Service {
         for path in [file.clone()].into_iter().chain(without_usr) {
             package = package.or(package_that_needs(host, Kind::File, path.to_str()?).ok()?);
         }
-        Some(Service { name: name.to_owned(), file, package, is_running: unit.is_running() })
+        let lists = ["RequiredBy", "BoundBy", "ConsistsOf"].map(|property| unit.property(property));
+        let dependents =
+            lists.iter().flat_map(|it| it.split_whitespace()).map(str::to_owned).collect();
+        Some(Service {
+            name: name.to_owned(),
+            file,
+            package,
+            is_running: unit.is_running(),
+            dependents,
+        })
     }
 
     /// Returns true for a path in the service's directory below `/etc`, as `/etc/redis` is for
     /// `redis-server.service`.
     fn is_configured_by(&self, path: &Path) -> bool {
-        let names = [self.name.as_str()].into_iter().chain(self.package.as_deref());
-        configuration_name(path).is_some_and(|directory| {
-            names.into_iter().any(|name| {
-                name.strip_prefix(directory)
-                    .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-', '@']))
-            })
-        })
+        let mut names = [self.name.as_str()].into_iter().chain(self.package.as_deref());
+        configuration_name(path)
+            .is_some_and(|directory| names.any(|name| is_named_after(name, directory)))
     }
+}
+
+/// Returns true if a package's or unit's name starts with the word `directory`.
+fn is_named_after(name: &str, directory: &str) -> bool {
+    name.strip_prefix(directory)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-', '@']))
 }
 
 /// Returns `nginx` for `/etc/nginx/conf.d/shop.conf`, `/etc/nginx.conf` or `/etc/default/nginx`.
@@ -75,6 +92,8 @@ fn configuration_name(path: &Path) -> Option<&str> {
 struct Declared<'a> {
     ids: HashSet<&'a ResourceId>,
     packages: HashSet<&'a str>,
+    /// The first word of each task's module, such as `docker` or `postgresql`.
+    module_families: HashSet<&'a str>,
     /// The packages that the deployment has installed, and that no remaining task needs.
     dropped_packages: HashSet<&'a str>,
 }
@@ -94,6 +113,9 @@ impl<'a> Declared<'a> {
                 packages.extend(package_name(owner, &claim.id).map(|(name, _)| name));
             }
         }
+        let tasks =
+            ledger.deployments.iter().flat_map(|owner| &owner.tasks).filter(|it| !is_dropped(it));
+        let module_families = tasks.filter_map(|task| task.module.split('_').next()).collect();
         let mut dropped_packages = HashSet::new();
         for task in deployment.tasks.iter().filter(is_dropped) {
             let own = task.claims.iter().filter_map(|claim| package_name(deployment, &claim.id));
@@ -106,7 +128,7 @@ impl<'a> Declared<'a> {
             }
         }
         dropped_packages.retain(|name| !packages.contains(name));
-        Declared { ids, packages, dropped_packages }
+        Declared { ids, packages, module_families, dropped_packages }
     }
 
     fn has_dropped_package_of(&self, service: &Service) -> bool {
@@ -124,6 +146,19 @@ impl<'a> Declared<'a> {
         }
         if let Some(package) = service.package.as_deref().filter(|it| self.packages.contains(it)) {
             return Some(Retention::claimed(format!("its package {package} is still declared")));
+        }
+        let is_declared = |unit: &&String| self.ids.contains(&named_id(Kind::Unit.name(), unit));
+        if let Some(unit) = service.dependents.iter().find(is_declared) {
+            return Some(Retention::claimed(format!("the declared unit {unit} needs it")));
+        }
+        let alias = SERVERS_OF_MODULES.iter().find(|(unit, _)| service.name.starts_with(unit));
+        let server = alias.map_or(service.name.as_str(), |(_, family)| family);
+        if let Some(family) =
+            self.module_families.iter().find(|it| server.split(['.', '-', '@']).next() == Some(it))
+        {
+            return Some(Retention::claimed(format!(
+                "tasks with a `{family}` module still need it"
+            )));
         }
         let mut paths = self.ids.iter().filter_map(|id| id.whole().path());
         let path = paths.find(|path| service.is_configured_by(path) || *path == service.file)?;
@@ -154,28 +189,28 @@ pub(super) fn decide(
     if !host.runs_systemd() {
         return unread_files;
     }
-    let unnamed = unnamed_services(host, &declared, orphans);
-    orphans.extend(unnamed);
-    for index in 0..orphans.len() {
-        let orphan = &orphans[index];
-        let is_candidate = orphan.entry.kind() == Kind::Unit && is_unremovable(orphan);
-        let Some(service) =
-            is_candidate.then(|| Service::observe(host, &orphan.change_name)).flatten()
-        else {
-            continue;
-        };
-        let has_own_package = declared.has_dropped_package_of(&service);
+    for orphan in
+        orphans.iter_mut().filter(|it| it.entry.kind() == Kind::Unit && is_unremovable(it))
+    {
+        let Some(service) = Service::observe(host, &orphan.change_name) else { continue };
         // A unit whose file a task has written goes or stays with that file.
         let has_own_file = deployment.resources.contains_key(&ResourceId::of_path(&service.file));
         let has_declared_package =
             service.package.as_deref().is_some_and(|it| declared.packages.contains(it));
-        let is_own = has_own_package || orphan.entry.origin == Origin::Created;
-        if has_own_file || !is_own && !has_declared_package {
-            continue;
+        let is_own =
+            declared.has_dropped_package_of(&service) || orphan.entry.origin == Origin::Created;
+        if !has_own_file && (is_own || has_declared_package) {
+            orphan.retention = declared.reason_to_keep(&service);
         }
-        orphans[index].retention = declared.reason_to_keep(&service);
-        if orphans[index].retention.is_some() || !has_own_package {
-            continue;
+    }
+    for (service, package) in configured_services(host, &declared, orphans) {
+        let id = named_id(Kind::Unit.name(), &service.name);
+        match orphans.iter().find(|orphan| orphan.id == id) {
+            Some(named) if named.retention.is_some() => continue,
+            None if service.is_running => {
+                orphans.push(unit_orphan(id, &service, &orphans[package]))
+            }
+            _ => {}
         }
         // What the project has overwritten was the package's default.
         for file in orphans.iter_mut().filter(|it| is_unremovable(it)) {
@@ -191,45 +226,58 @@ pub(super) fn decide(
     unread_files
 }
 
-/// Returns the running services that no task has named, if their package and configuration are orphans.
-fn unnamed_services(host: &mut Host, declared: &Declared<'_>, orphans: &[Orphan]) -> Vec<Orphan> {
-    let mut found = Vec::new();
-    for package in orphans.iter().filter(|it| it.is_package() && !it.is_companion) {
-        let name = format!("{}.service", without_architecture(&package.entry.name));
-        let id = named_id(Kind::Unit.name(), &name);
-        let is_named = declared.ids.contains(&id) || orphans.iter().any(|orphan| orphan.id == id);
-        let Some(service) = (!is_named).then(|| Service::observe(host, &name)).flatten() else {
-            continue;
-        };
-        let configuration = orphans.iter().find(|orphan| {
-            orphan.retention.as_ref().is_none_or(|kept| !kept.is_claimed)
-                && orphan.id.whole().path().is_some_and(|path| service.is_configured_by(&path))
-        });
-        let should_stop = service.is_running
-            && declared.has_dropped_package_of(&service)
-            && declared.reason_to_keep(&service).is_none();
-        let Some(configuration) = configuration.filter(|_| should_stop) else { continue };
-        let kind = Kind::Unit.name().to_owned();
-        found.push(Orphan {
-            label: format!("{kind} {name}"),
-            change_name: name.clone(),
-            id,
-            entry: ResourceRecord {
-                kind,
-                name,
-                origin: Origin::Created,
-                ..ResourceRecord::default()
-            },
-            retention: Some(Retention::permanent(NOT_STARTED_REASON)),
-            record: TaskRecord {
-                source: configuration.record.source.clone(),
-                role: configuration.record.role.clone(),
-                ..TaskRecord::default()
-            },
-            ..package.clone()
-        });
+/// Returns the services that nothing needs, and whose package and configuration are both orphans. Each has
+/// the index of that package. No task need have named the service.
+fn configured_services(
+    host: &mut Host,
+    declared: &Declared<'_>,
+    orphans: &[Orphan],
+) -> Vec<(Service, usize)> {
+    let unclaimed =
+        orphans.iter().filter(|it| it.retention.as_ref().is_none_or(|kept| !kept.is_claimed));
+    let paths: Vec<PathBuf> = unclaimed.filter_map(|orphan| orphan.id.whole().path()).collect();
+    // Other packages use directories such as `/etc/cron.d` too.
+    let is_shared = |path: &&PathBuf| {
+        path.iter().nth(2).is_some_and(|it| it.as_encoded_bytes().ends_with(b".d"))
+    };
+    let directories: BTreeSet<&str> =
+        paths.iter().filter(|it| !is_shared(it)).filter_map(|it| configuration_name(it)).collect();
+    let mut candidates = BTreeMap::new();
+    for (index, orphan) in
+        orphans.iter().enumerate().filter(|(_, it)| it.is_package() && !it.is_companion)
+    {
+        let package = without_architecture(&orphan.entry.name);
+        for directory in directories.iter().filter(|it| is_named_after(package, it)) {
+            candidates.extend([package, directory].map(|name| (format!("{name}.service"), index)));
+        }
     }
-    found
+    candidates.retain(|name, _| !declared.ids.contains(&named_id(Kind::Unit.name(), name)));
+    let observed = candidates
+        .into_iter()
+        .filter_map(|(name, index)| Some((Service::observe(host, &name)?, index)));
+    let mut services: Vec<(Service, usize)> = observed
+        .filter(|(it, _)| {
+            declared.has_dropped_package_of(it) && declared.reason_to_keep(it).is_none()
+        })
+        .collect();
+    // An alias, such as `redis.service`, has the file of the unit that it names.
+    services.retain(|(service, _)| service.file.ends_with(&service.name));
+    services
+}
+
+/// Describes a service that its package has started, as a resource of the package's task.
+fn unit_orphan(id: ResourceId, service: &Service, package: &Orphan) -> Orphan {
+    let (kind, name) = (Kind::Unit.name().to_owned(), service.name.clone());
+    let TaskRecord { source, role, .. } = package.record.clone();
+    Orphan {
+        label: format!("{kind} {name}"),
+        change_name: name.clone(),
+        id,
+        entry: ResourceRecord { kind, name, origin: Origin::Created, ..ResourceRecord::default() },
+        retention: None,
+        record: TaskRecord { source, role, ..TaskRecord::default() },
+        ..package.clone()
+    }
 }
 
 pub(super) const NOT_STARTED_REASON: &str =

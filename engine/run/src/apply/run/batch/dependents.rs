@@ -38,13 +38,18 @@ pub(crate) struct DependentTasks {
 }
 
 impl Batch {
-    /// Returns the tasks that depend on a change by this step, if any.
-    pub(crate) fn dependents_of(&self, host: &str, step_id: u32) -> Option<Arc<Dependents>> {
+    /// Returns the tasks that depend on a change by the step that registers `variable`, if any.
+    pub(crate) fn dependents_of(
+        &self,
+        host: &str,
+        step_id: u32,
+        variable: &String,
+    ) -> Option<Arc<Dependents>> {
         let mut state = lock(&self.dependent_tasks);
         if let Some(known) = state.by_step.get(&step_id) {
             return known.clone();
         }
-        let found = self.find_dependents(host, step_id, &mut state.awaited).map(Arc::new);
+        let found = self.find_dependents(host, step_id, variable, &mut state.awaited).map(Arc::new);
         state.by_step.insert(step_id, found.clone());
         found
     }
@@ -53,15 +58,20 @@ impl Batch {
         &self,
         host: &str,
         step_id: u32,
+        variable: &String,
         awaited: &mut HashMap<u32, Vec<String>>,
     ) -> Option<Dependents> {
         let outline = lock(&self.outline);
-        let mut steps = outline.steps_of(host).into_iter().map(|entry| &entry.step);
-        let task = steps.find(|step| step.id == step_id)?.task()?;
-        let variable = task.register.as_ref()?;
+
         let mut depends = |step: &Step| {
             awaited.entry(step.id).or_insert_with(|| step.awaited_changes()).contains(variable)
         };
+        let has_dependent_handler = lock(&self.handlers).all().any(|step| depends(step));
+        if !has_dependent_handler && !outline.awaited_changes.contains(variable) {
+            return None;
+        }
+        let mut steps = outline.steps_of(host).into_iter().map(|entry| &entry.step);
+        let task = steps.find(|step| step.id == step_id)?.task()?;
         let (mut last, mut is_replaced) = (None, false);
         for step in steps {
             if depends(step) {
@@ -73,7 +83,7 @@ impl Batch {
                 break;
             }
         }
-        if !is_replaced && lock(&self.handlers).all().any(|step| depends(step)) {
+        if !is_replaced && has_dependent_handler {
             last = Some(None);
         }
         // A rendered name may have a value that differs after a revert.
