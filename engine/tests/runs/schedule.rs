@@ -184,7 +184,7 @@ fn drift_notifies_once_for_each_new_finding() {
     std::thread::spawn(move || {
         for mut stream in listener.incoming().flatten() {
             let mut request = BufReader::new(&stream);
-            request.by_ref().lines().flatten().find(String::is_empty);
+            request.by_ref().lines().map_while(Result::ok).find(String::is_empty);
             let mut values =
                 serde_json::Deserializer::from_reader(request).into_iter::<serde_json::Value>();
             sender.send(values.next().unwrap().unwrap().to_string()).unwrap();

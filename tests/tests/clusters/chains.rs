@@ -154,9 +154,11 @@ fn a_playbook_of_five_modules_keeps_its_chain() {
     chain.system.converge(&["-e", &format!("saved_key={}", key.display())]);
     chain.expect_restored(&genesis);
 
-    // The undo is partial, because commands have created the restored node's keys.
-    chain.undo().expect_exit(2);
-    assert_eq!(chain.status(LOST), None);
+    // The undo is partial, because commands have created the restored node's keys. That node has no
+    // earlier check.
+    let undo =
+        chain.system.engine(&["undo", "--yes", "--continue"], "site.yaml", &[]).expect_exit(2);
+    assert_eq!(chain.status(LOST), None, "{}", undo.printed());
     chain.expect_new_blocks("undo", &SURVIVORS, &genesis);
 
     chain.system.converge(&[]);

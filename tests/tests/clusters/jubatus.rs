@@ -483,7 +483,15 @@ fn the_model_survives_the_undo_of_a_rolling_change() {
     cluster.train(3, "kept");
     cluster
         .converge(&["-e", r#"{"zookeeper_heap": "200m", "jubatus_environment": {"TZ": "UTC"}}"#]);
-    let undo = || cluster.engine(&["undo", "--yes"], &["playbooks/jubatus/site.yaml"], &[]);
+    let site = ["playbooks/jubatus/site.yaml"];
+    assert!(
+        cluster
+            .engine(&["undo", "--yes"], &site, &[])
+            .expect_exit(2)
+            .err
+            .contains("copied the model")
+    );
+    let undo = || cluster.engine(&["undo", "--yes", "--continue"], &site, &[]);
     undo().expect_exit(0);
     cluster.expect_model(3, &["kept"]);
     cluster.check();

@@ -194,6 +194,8 @@ impl Team {
             let settle =
                 format!("project settle -y --keep --resource *\t/var/* -i {stage}.yaml -u root");
             self.program(operator, &settle).run().expect_exit(0);
+        } else if command.starts_with("destroy") && output.contains("it may be the last copy") {
+            assert_eq!(run.code, 2);
         } else {
             assert_eq!(run.code, code);
         }

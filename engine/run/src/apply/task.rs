@@ -202,7 +202,7 @@ async fn run_and_commit(
     }
     let elapsed = run.progress.record_task_duration(host, started);
     health_checks::record_task(&ctx, step, &outcome);
-    health_checks::record_for_undo(&ctx, step, &outcome);
+    health_checks::record_for_undo(&ctx, step, &outcome, elapsed);
     if run.mode.is_apply() && batch.has_serial() {
         Box::pin(abandoned_waves::record_task(&ctx, step, &outcome)).await;
     }

@@ -5,17 +5,21 @@ use crate::apply::context::TaskContext;
 use crate::apply::context::keywords::condition_list;
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::records::wave_checks::{FoundCheck, is_repeatable};
+use crate::apply::run::secret_arguments::has_secret_key;
+use crate::graph::dependents::words;
 use crate::vars::HostScope;
 use host::ledger::undo::{CheckAction, CheckQuery, PlainValues, WaveCheck};
 use language::locks::lock;
 use language::template::Binding;
 use language::yaml::{Data, Node};
 use protocol::value::{Map, Value};
+use serde_json::Value as Json;
+use std::collections::HashSet;
 use std::sync::atomic::Ordering;
 use transport::ConnectionKind;
 
 /// The size of the largest variable that is stored with a check, as JSON.
-const MAX_VARIABLE_BYTES: usize = 16 << 10;
+const MAX_VARIABLE_BYTES: usize = 64 << 10;
 /// The names that reach beyond a check's stored variables.
 pub(crate) const OUTSIDE_NAMES: [&str; 5] = ["_task", "lookup", "q", "query", "vars"];
 /// The states of `wait_for` that hold only in the middle of an update.
@@ -85,10 +89,9 @@ pub(crate) fn reads_check<'n>(
     }
     let names =
         ctx.run.records.wave_checks.registered_names(ctx.host, ctx.batch.started, has_sources);
-    nodes.into_iter().any(|node| {
-        crate::graph::dependents::words(&source_of(node))
-            .any(|word| names.iter().any(|it| it == word))
-    })
+    nodes
+        .into_iter()
+        .any(|node| words(&source_of(node)).any(|word| names.iter().any(|it| it == word)))
 }
 
 fn source_of(node: &Node) -> String {
@@ -157,6 +160,8 @@ fn variables_of(
         ctx.run.records.wave_checks.registered_names(ctx.host, ctx.batch.started, true);
     results.extend(ctx.task.register.clone());
     let (scope, mut variables) = (scope.template_scope(), PlainValues::new());
+    let named: HashSet<&str> =
+        action.conditions().into_iter().flat_map(|text| words(text)).collect();
     for condition in action.conditions() {
         for (name, ..) in templates.variables_read(condition, place, true).ok()?.read {
             if OUTSIDE_NAMES.contains(&name.as_str()) {
@@ -168,7 +173,8 @@ fn variables_of(
             };
             let node = Node::new(place.clone(), Data::Str(format!("{{{{ {name} }}}}").into()));
             let value = is_data.then(|| templates.render_value(&node, &scope).ok())??;
-            let json = (!value.has_secret()).then(|| value.to_json())?;
+            let mut json = (!value.has_secret()).then(|| value.to_json())?;
+            remove_unread_secrets(&mut json, &named);
             if json.to_string().len() > MAX_VARIABLE_BYTES {
                 return None;
             }
@@ -176,4 +182,16 @@ fn variables_of(
         }
     }
     Some(variables)
+}
+
+/// Removes the entries that may be secret, such as the cookies in a result, unless a condition names them.
+fn remove_unread_secrets(json: &mut Json, named: &HashSet<&str>) {
+    match json {
+        Json::Object(entries) => {
+            entries.retain(|name, _| !has_secret_key(name) || named.contains(name.as_str()));
+            entries.values_mut().for_each(|value| remove_unread_secrets(value, named));
+        }
+        Json::Array(items) => items.iter_mut().for_each(|item| remove_unread_secrets(item, named)),
+        _ => {}
+    }
 }

@@ -24,7 +24,12 @@ use tokio::sync::OnceCell;
 
 /// In a rolling update, records a finished task as a check that an undo repeats or reports, or as a
 /// change that ends the earlier checks.
-pub(super) fn record_for_undo(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome) {
+pub(super) fn record_for_undo(
+    ctx: &TaskContext<'_>,
+    step: &Step,
+    outcome: &TaskOutcome,
+    elapsed: Duration,
+) {
     if !wave_checks::is_in_wave(ctx) {
         return;
     }
@@ -54,6 +59,7 @@ pub(super) fn record_for_undo(ctx: &TaskContext<'_>, step: &Step, outcome: &Task
                 )
         }
         _ if has_run && (traits.runs_command || module == "raw") && is_retried(ctx) => true,
+        _ if has_call && is_retried(ctx) && ctx.task.is_declared_unchanging() => true,
         _ => has_call && query_kind(ctx, module, &calls).is_some(),
     };
     let unrepeatable = || FoundCheck::Unrepeatable(ctx.task_info.name.clone());
@@ -82,7 +88,7 @@ pub(super) fn record_for_undo(ctx: &TaskContext<'_>, step: &Step, outcome: &Task
         found.push(unrepeatable());
     }
     found.extend(source);
-    log.add(ctx.host, ctx.batch.started, found);
+    log.add(ctx.host, ctx.batch.started, found, elapsed);
 }
 
 fn is_retried(ctx: &TaskContext<'_>) -> bool {

@@ -51,5 +51,6 @@
   throttle: 1
   when:
     - inventory_hostname != swarm_first
-    # The token comes from swarm_first. A host that is already in the swarm does not need it.
-    - swarm_first in ansible_play_hosts or not swarm_seen.stat.exists
+    # The token comes from swarm_first, which has none while it is cut off from the other managers. A host that is already in the
+    # swarm does not need it.
+    - hostvars[swarm_first].swarm_made.swarm_facts.JoinTokens is defined or not swarm_seen.stat.exists

@@ -244,6 +244,8 @@ impl HostHistory {
         for run in reverted {
             let own = checks_of(run).unwrap_or_default();
             checks.unrepeatable.extend(own.unrepeatable);
+            checks.unrepeatable_ms =
+                checks.unrepeatable_ms.max(own.unrepeatable_ms).max(run.rollout.wait_ms);
             if checks.repeatable.is_empty() {
                 // These would test for the state that the undo reverts.
                 checks.unrepeatable.extend(own.repeatable.into_iter().map(|check| check.name));

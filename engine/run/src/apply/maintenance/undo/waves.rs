@@ -21,6 +21,9 @@ const REPAIR_HINT: &str = "repair that host, and run `engine undo` again; exclud
 /// How long a restarted service without a check must keep running.
 const SETTLING_TIME: Duration = Duration::from_secs(2);
 
+/// A recorded wait may include a prompt.
+const MAX_PAUSE: Duration = Duration::from_secs(300);
+
 /// In a larger fleet, only the last wave is checked again, so that the queries grow linearly.
 const MAX_HOSTS_CHECKED_PER_WAVE: usize = 32;
 
@@ -80,6 +83,9 @@ pub(super) async fn revert<'a>(
         health.refresh(run, &fleet).await;
         unread_hosts.iter().for_each(|(host, why)| health.mark_unknown(host, why.summary.clone()));
     }
+    // With `--continue`, only time stands in for the other checks. Start-up times vary.
+    let longest_ms = hosts.iter().map(|host| host.checks.unrepeatable_ms).max().unwrap_or(0);
+    let pause = Duration::from_millis(longest_ms.saturating_mul(2)).min(MAX_PAUSE);
     let waves = split_into_waves(hosts, &health);
     let (count, mut warnings) = (waves.len(), IndexSet::new());
     for (number, mut wave) in (1..).zip(waves) {
@@ -125,9 +131,8 @@ pub(super) async fn revert<'a>(
         let reverted = members(&wave);
         wave.into_iter().for_each(HostUndo::finish);
         if run.mode.is_apply() && pauses && stop_reason.is_none() {
-            if !is_checked {
-                super::checks::wait(run, SETTLING_TIME).await;
-            }
+            super::checks::wait(run, if is_checked { pause } else { pause.max(SETTLING_TIME) })
+                .await;
             let is_small = fleet.len() <= MAX_HOSTS_CHECKED_PER_WAVE;
             health.refresh(run, if is_small { &fleet } else { &reverted }).await;
         }

@@ -8,6 +8,7 @@ use language::locks::lock;
 use serde_json::Value as Json;
 use std::collections::HashMap;
 use std::sync::Mutex;
+use std::time::Duration;
 
 /// The arguments with which a check may run on another host. The host that stores a check could alter
 /// it, so none of them may name a file.
@@ -69,6 +70,7 @@ struct HostChecks {
     phase: Phase,
     current: Vec<FoundCheck>,
     of_earlier_batches: Vec<FoundCheck>,
+    unrepeatable_time: Duration,
 }
 
 /// The checks of this run, by host.
@@ -86,8 +88,13 @@ impl CheckLog {
         work(checks)
     }
 
-    pub(crate) fn add(&self, host: &str, batch: u64, found: Vec<FoundCheck>) {
-        self.with_host(host, batch, |checks| checks.current.extend(found));
+    pub(crate) fn add(&self, host: &str, batch: u64, found: Vec<FoundCheck>, elapsed: Duration) {
+        self.with_host(host, batch, |checks| {
+            if found.iter().any(|it| matches!(it, FoundCheck::Unrepeatable(_))) {
+                checks.unrepeatable_time += elapsed;
+            }
+            checks.current.extend(found);
+        });
     }
 
     /// Records a change of the host.
@@ -123,12 +130,18 @@ impl CheckLog {
         let repeatable =
             checks.repeatable.iter().cloned().map(Box::new).map(FoundCheck::Repeatable);
         let others = checks.unrepeatable.iter().cloned().map(FoundCheck::Unrepeatable);
-        self.add(host, 0, repeatable.chain(others).collect());
+        self.add(
+            host,
+            0,
+            repeatable.chain(others).collect(),
+            Duration::from_millis(checks.unrepeatable_ms),
+        );
     }
 
     pub(crate) fn of_host(&self, host: &str) -> WaveChecks {
         let (hosts, mut all) = (lock(&self.0), WaveChecks::default());
         let Some(checks) = hosts.get(host) else { return all };
+        all.unrepeatable_ms = checks.unrepeatable_time.as_millis() as u64;
         let mut sources: HashMap<&str, &FoundCheck> = HashMap::new();
         for found in checks.of_earlier_batches.iter().chain(&checks.current) {
             match found {
@@ -195,5 +208,13 @@ fn is_safe_query(query: &CheckQuery) -> bool {
 }
 
 fn has_secret_entry((name, value): (&String, &Json)) -> bool {
-    has_secret_key(name) || value.as_object().is_some_and(|map| map.iter().any(has_secret_entry))
+    has_secret_key(name) || contains_secret_entry(value)
+}
+
+fn contains_secret_entry(value: &Json) -> bool {
+    match value {
+        Json::Object(entries) => entries.iter().any(has_secret_entry),
+        Json::Array(items) => items.iter().any(contains_secret_entry),
+        _ => false,
+    }
 }

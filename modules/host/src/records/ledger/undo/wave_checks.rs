@@ -14,6 +14,8 @@ pub struct WaveChecks {
     pub repeatable: Vec<WaveCheck>,
     /// The names of the other checks, such as commands.
     pub unrepeatable: BTreeSet<String>,
+    /// The time that those took.
+    pub unrepeatable_ms: u64,
 }
 
 impl WaveChecks {
