@@ -14,8 +14,12 @@ const SYSTEM_CALLS: &str = "/^(mkdir|rename|link|symlink|unlink|f?chmod|[fl]?cho
 /// The agent is killed when it has made any one of those calls this often.
 const CUTS: [usize; 7] = [1, 2, 3, 5, 8, 13, 21];
 const CUT_HOST: usize = 2;
-/// The records of `engine`, and the backups that programs make of each state that they pass.
-const IGNORED_PATHS: [&str; 11] = [
+/// The records of `engine`, and the logs, stamps and backups that programs make of each state that they pass.
+const IGNORED_PATHS: [&str; 15] = [
+    "etc/lvm/archive",
+    "home/ubuntu/.local/state/engine",
+    "root/.npm/_logs",
+    "var/lib/apt/periodic",
     "root/.ansible_async",
     "root/.cache",
     "var/lib/engine",
@@ -96,6 +100,7 @@ pub(super) fn check(group: &str, packages: &[&str]) {
     let noise: HashSet<String> =
         reference.difference(&state(1)).iter().map(|it| name_of(it)).collect();
     let mut differences = reference.difference(&state(CUT_HOST));
-    differences.retain(|line| !noise.contains(&name_of(line)));
+    // A task that finishes before its cut leaves the unit of `strace` running.
+    differences.retain(|line| !noise.contains(&name_of(line)) && !line.starts_with("+ unit run-"));
     assert!(differences.is_empty(), "after {cut_count} cuts:\n{}", differences.join("\n"));
 }
