@@ -38,6 +38,8 @@ jobs:
             ${{ env.WORK }}/.cargo/registry
             ${{ env.WORK }}/engine/target
           key: tests-${{ hashFiles('Cargo.toml', 'Cargo.lock', '.cargo/config.toml') }}
+      - name: Install Go, which builds the chain programs
+        run: curl --proto '=https' -LsSf https://go.dev/dl/go1.27.5.linux-amd64.tar.gz | tar -xzf - -C /usr/local && echo /usr/local/go/bin >>"$GITHUB_PATH"
       - run: .ci/run ${{ matrix.part }}
       - name: Keep only the dependencies for the cache
         run: cd "$WORK/engine" && CARGO_HOME=$WORK/.cargo cargo clean --workspace --profile quick

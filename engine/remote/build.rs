@@ -4,6 +4,7 @@
 //! Without `ENGINE_AGENTS`, the program uses the `engine-agent` and `engine-core-agent` that Cargo
 //! builds beside it.
 
+use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -44,7 +45,11 @@ fn agent_build_id() -> Result<String, Box<dyn Error>> {
             hash_contents(&source, &mut digest)?;
         }
     }
-    Ok(format!("{}-{:.16x}", std::env::var("CARGO_PKG_VERSION")?, digest.finalize()))
+    Ok(format!(
+        "{}-{}",
+        std::env::var("CARGO_PKG_VERSION")?,
+        HEXLOWER.encode(&digest.finalize()[..8])
+    ))
 }
 
 /// Returns the lock file and the source directories of all crates under `modules/`.

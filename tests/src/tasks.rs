@@ -1,7 +1,5 @@
 //! Runs tasks on one real host.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use crate::hosts::Kind;
 use crate::{Hosts, Program, Run};
 use std::path::Path;

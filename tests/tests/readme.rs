@@ -1,7 +1,5 @@
 //! Checks that every command in the README works as described.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use tests::checkout::Checkout;

@@ -1,8 +1,6 @@
 //! Output in a colour terminal contains no escape sequence that was printed as text, and none that
 //! the program should not emit.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use regex::Regex;
 use std::path::Path;
 use std::sync::LazyLock;

@@ -81,7 +81,7 @@ pub fn escape_json(text: &str) -> Cow<'_, str> {
                 .for_each(|unit| push_utf16_escape(&mut out, *unit)),
             false => out.push(c),
         }
-        before = Some(c).filter(|_| !must_escape);
+        before = (!must_escape).then_some(c);
     }
     Cow::Owned(out)
 }
@@ -156,7 +156,7 @@ fn write_line(out: &mut String, line: &str) {
         } else {
             out.push(c)
         }
-        before = Some(c).filter(|_| !must_escape);
+        before = (!must_escape).then_some(c);
     }
 }
 

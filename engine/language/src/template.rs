@@ -302,7 +302,7 @@ impl Templates {
             evaluate::compute_as_data(&location, &frame, || frame.run_as_current(compute_reply)),
             scope,
         )?;
-        Ok(Some(value).filter(|_| !missing))
+        Ok((!missing).then_some(value))
     }
 
     /// Runs a lookup as `with_NAME:` does on a task that uses `module`. The result is a list.

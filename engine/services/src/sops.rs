@@ -203,12 +203,10 @@ fn decrypt_value(text: &str, key: &[u8], key_path: &str) -> Result<Value> {
     };
     let (mut data, nonce, tag) = (bytes("data:")?, bytes("iv:")?, bytes("tag:")?);
     data.extend(tag);
-    if nonce.len() != 32 {
-        return Err(damaged_error());
-    }
+    let nonce = nonce.as_slice().try_into().map_err(|_| damaged_error())?;
     let cipher = AesGcm::<Aes256, U32>::new_from_slice(key).map_err(|_| damaged_error())?;
     let plaintext = cipher
-        .decrypt(nonce.as_slice().into(), Payload { msg: &data, aad: key_path.as_bytes() })
+        .decrypt(nonce, Payload { msg: &data, aad: key_path.as_bytes() })
         .map_err(|_| damaged_error())?;
     let plaintext = byte_text::decode_lossless(&plaintext);
     Ok(match part("type:")? {

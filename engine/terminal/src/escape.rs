@@ -25,7 +25,7 @@ pub(super) fn escape_controls(text: &str, colours: bool) -> Cow<'_, str> {
             0 => out.push(c),
             code_len => out.push_str(&rest[..code_len]),
         }
-        (before, rest) = (Some(c).filter(|_| !needs_escaping), &rest[code_len.max(c.len_utf8())..]);
+        (before, rest) = ((!needs_escaping).then_some(c), &rest[code_len.max(c.len_utf8())..]);
     }
     Cow::Owned(out)
 }

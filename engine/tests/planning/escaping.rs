@@ -151,7 +151,7 @@ fn plan(name: &str, content: &str) -> Plan {
         status: if failed { Status::Failed } else { Status::Ok },
         changed: Changed::Yes,
         failed,
-        reason: Some(name.to_owned()).filter(|_| failed),
+        reason: failed.then_some(name.to_owned()),
         delegate: None,
         changes: vec![change.clone()],
     };

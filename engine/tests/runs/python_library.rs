@@ -2,6 +2,7 @@
 //! fetches for them.
 
 use crate::support::project::Project;
+use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
@@ -48,11 +49,11 @@ fn lock_wheel(project: &Project) -> Vec<u8> {
         .status();
     assert!(zipped.unwrap().success());
     let wheel = std::fs::read(project.path("wheels").join(WHEEL)).unwrap();
-    let digest = Sha256::digest(&wheel);
+    let digest = HEXLOWER.encode(&Sha256::digest(&wheel));
     project.write(
         "requirements.lock",
         format!(
-            "version: 1\npython:\n- name: ansible-core\n  version: 2.21.5\n  file: {WHEEL}\n  archive: sha256:{digest:x}\n"
+            "version: 1\npython:\n- name: ansible-core\n  version: 2.21.5\n  file: {WHEEL}\n  archive: sha256:{digest}\n"
         ),
     );
     wheel

@@ -56,7 +56,7 @@ pub fn compute(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<Str
     loop {
         match source.read(&mut buffer) {
             Ok(0) => break,
-            Ok(n) => hashers.iter_mut().try_for_each(|hasher| hasher.write_all(&buffer[..n]))?,
+            Ok(n) => hashers.iter_mut().for_each(|hasher| hasher.add(&buffer[..n])),
             Err(e) if e.kind() == io::ErrorKind::Interrupted => {}
             Err(e) => return Err(e),
         }
@@ -80,10 +80,8 @@ pub fn compute_in_parallel(mut source: impl Read, algorithms: &[&str]) -> io::Re
         let workers = hashers.into_iter().map(|mut hasher| {
             let (sender, pieces) = sync_channel::<Arc<Vec<u8>>>(4);
             let worker = move || {
-                pieces
-                    .iter()
-                    .try_for_each(|piece| hasher.write_all(&piece))
-                    .map(|()| hasher.finish_hex())
+                pieces.iter().for_each(|piece| hasher.add(&piece));
+                hasher.finish_hex()
             };
             (sender, scope.spawn(worker))
         });
@@ -98,25 +96,35 @@ pub fn compute_in_parallel(mut source: impl Read, algorithms: &[&str]) -> io::Re
         }
         let results = workers.into_iter().map(|(sender, worker)| {
             drop(sender);
-            worker.join().unwrap_or_else(|_| Err(io::ErrorKind::Other.into()))
+            worker.join().map_err(|_| io::ErrorKind::Other.into())
         });
         results.collect()
     })
 }
 
 /// An incremental hasher.
-trait IncrementalHasher: io::Write + Send {
+trait IncrementalHasher: Send {
+    fn add(&mut self, bytes: &[u8]);
+
     /// Finishes the digest and returns it in hex.
     fn finish_hex(self: Box<Self>) -> String;
 }
 
-impl<D: Digest + io::Write + Send> IncrementalHasher for D {
+impl<D: Digest + Send> IncrementalHasher for D {
+    fn add(&mut self, bytes: &[u8]) {
+        self.update(bytes);
+    }
+
     fn finish_hex(self: Box<Self>) -> String {
         HEXLOWER.encode(&self.finalize())
     }
 }
 
 impl IncrementalHasher for ContentHasher {
+    fn add(&mut self, bytes: &[u8]) {
+        self.0.update(bytes);
+    }
+
     fn finish_hex(self: Box<Self>) -> String {
         self.hex_digest()
     }
@@ -126,18 +134,11 @@ impl IncrementalHasher for ContentHasher {
 /// waits for the SHA-256 of the agents.
 struct Sha256Hasher(ring::digest::Context);
 
-impl io::Write for Sha256Hasher {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.update(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
 impl IncrementalHasher for Sha256Hasher {
+    fn add(&mut self, bytes: &[u8]) {
+        self.0.update(bytes);
+    }
+
     fn finish_hex(self: Box<Self>) -> String {
         HEXLOWER.encode(self.0.finish().as_ref())
     }

@@ -9,6 +9,7 @@
 use super::link::{KeptResults, Link};
 use super::runner::RunnerState;
 use super::{Event, log, streams};
+use data_encoding::HEXLOWER;
 use formats::sealed_stream::StreamKey;
 use host::Host;
 use host::files::sync_directories;
@@ -156,7 +157,7 @@ impl FullAgentFetcher {
             self.downloads.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
         let ReceivedAgent { hash, compressed, pause } = received.map_err(|why| failure(&why))?;
         let program = zstd::decode_all(&compressed[..]).map_err(|e| failure(&e.to_string()))?;
-        if hash != format!("{:x}", Sha256::digest(&program)) {
+        if hash != HEXLOWER.encode(&Sha256::digest(&program)) {
             return Err(failure("it arrived damaged")
                 .hint("was its file on the controller replaced during the run? Run again"));
         }

@@ -1,8 +1,6 @@
 //! A private message bus for a test: NATS servers, and a home directory for each machine on the
 //! bus.
 
-#![expect(clippy::unwrap_used, reason = "a failed setup fails the test")]
-
 use crate::python::ensure_venv;
 use crate::{Program, Run, poll_until, program};
 use std::io::{Read, Write};

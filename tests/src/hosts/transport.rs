@@ -4,8 +4,6 @@
 //! `ENGINE_TRANSPORT` selects `ssh`, `worker` or `outbound` for every test. The nextest profile of
 //! the same name leaves out the tests that cannot use that transport.
 
-#![expect(clippy::unwrap_used, reason = "a failed setup fails the test")]
-
 use super::Hosts;
 use crate::bus::{Bus, RunningProcess};
 use crate::poll_until;

@@ -2,8 +2,6 @@
 //!
 //! The nodes are Loom's stand-in, unless `ENGINE_TENDERMINT` is the absolute path of Tendermint 0.32.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use super::cluster::{expect_refused, unreachable_inventory};
 use serde_json::Value;
 use std::path::{Path, PathBuf};

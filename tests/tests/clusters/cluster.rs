@@ -1,7 +1,5 @@
 //! A Loom cluster on real hosts: planning, applying, repairing and growing it.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::Value;
 use stand_ins::release::copy_as;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,5 @@
 //! The CometBFT example on the real program: a chain's life through saved plans, and an operator's slips.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::Value;
 use std::cell::RefCell;
 use std::time::Duration;

@@ -1,7 +1,5 @@
 //! A real Ethereum chain on real hosts: planning, applying, repairing, growing and removing it.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use super::cluster::{can_connect, expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use std::path::PathBuf;

@@ -5,8 +5,6 @@
 //! `ENGINE_KUBERNETES` to `URL TOKEN`. No pods run, so the test itself marks the nodes as ready.
 //! One test runs the pods' arguments on real geth, in a test host.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::{Value, json};
 use std::process::Command;
 use std::sync::Arc;

@@ -4,8 +4,6 @@
 //! To test real Jubatus instead of the stand-in, set `ENGINE_JUBATUS` to a directory with its
 //! programs. They may link to Debian 12's log4cxx and ZooKeeper client libraries.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use super::cluster::{expect_refused, unreachable_inventory};
 use super::jubatus_client::Client;
 use serde_json::json;

@@ -1,7 +1,5 @@
 //! A client for the classifier `demo`, in the protocol of real Jubatus or of its stand-in.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::Write;

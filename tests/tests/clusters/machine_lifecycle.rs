@@ -1,8 +1,7 @@
 //! Creates, replaces and removes real QEMU machines whose guest is only a boot sector. The guest has
 //! no SSH server, so tests that need a login use a mock `ssh`, and run their tasks locally.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
+use data_encoding::HEXLOWER;
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use std::io::{BufRead, BufReader, Write};
@@ -44,10 +43,10 @@ impl Project {
     /// Declares the machines `vm-0` and `vm-1`.
     fn new(boot_timeout: u32) -> Project {
         let project = Project { sandbox: Sandbox::new(), checkout: Checkout::new() };
-        let digest = Sha256::digest(boot_disk(GREETING));
+        let digest = HEXLOWER.encode(&Sha256::digest(boot_disk(GREETING)));
         let inventory = format!(
             "plugin: machines\nmachines:\n  - {{name: vm, count: 2, arch: x86_64, memory: 128M, boot_timeout: {boot_timeout},\n     \
-             image: {{path: disk.img, checksum: 'sha256:{digest:x}'}}, vars: {{ansible_connection: local}}}}\n"
+             image: {{path: disk.img, checksum: 'sha256:{digest}'}}, vars: {{ansible_connection: local}}}}\n"
         );
         project.write("disk.img", boot_disk(GREETING));
         project.write("vms.yaml", inventory);
@@ -120,14 +119,14 @@ fn a_boot_timeout_shows_the_console_and_stops_the_machine() {
 fn a_kernel_panic_fails_the_command_without_waiting_for_other_machines() {
     let project = Project::new(120);
     let disk = boot_disk(PANIC);
-    let digest = Sha256::digest(&disk);
+    let digest = HEXLOWER.encode(&Sha256::digest(&disk));
     project.write("panic.img", disk);
     let inventory = std::fs::read_to_string(project.checkout.path("vms.yaml")).unwrap();
     project.write(
         "vms.yaml",
         format!(
             "{inventory}  - {{name: broken, arch: x86_64, memory: 128M, boot_timeout: 120,\n     \
-             image: {{path: panic.img, checksum: 'sha256:{digest:x}'}}}}\n"
+             image: {{path: panic.img, checksum: 'sha256:{digest}'}}}}\n"
         ),
     );
     // A login to a halted guest does not end by itself.

@@ -1,7 +1,6 @@
 //! The bundled inventories of virtual machines, and the Loom cluster on emulated ones.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
+use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
@@ -18,9 +17,9 @@ const INVENTORY: &str = "inventory/vms.yaml";
 
 /// Serves the image and its checksum file on the sandbox's loopback, and returns the server's URL.
 fn serve(image: &Path, sandbox: &Sandbox) -> String {
-    let mut hasher = Sha256::new();
+    let mut hasher = digest_io::IoWrapper(Sha256::new());
     std::io::copy(&mut File::open(image).unwrap(), &mut hasher).unwrap();
-    let checksums = format!("{:x}  cloud.qcow2\n", hasher.finalize());
+    let checksums = format!("{}  cloud.qcow2\n", HEXLOWER.encode(&hasher.0.finalize()));
     let namespace = File::open(sandbox.network_namespace()).unwrap();
     // A socket stays in the namespace of the thread that created it.
     let bind = move || {

@@ -4,8 +4,6 @@
 //! The nodes are stand-ins, unless `ENGINE_QUORUM_GETH` is the absolute path of GoQuorum's `geth`
 //! (2.5 or later), with `bootnode` in the same directory.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod membership;
 mod mistakes;
 

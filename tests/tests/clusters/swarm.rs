@@ -1,8 +1,6 @@
 //! One cluster of Docker Swarm, GlusterFS, PostgreSQL and Pgpool-II on real hosts: planning,
 //! applying, repairing, growing and removing it.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use super::cluster::{expect_refused, unreachable_inventory};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};

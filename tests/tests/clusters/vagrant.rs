@@ -1,8 +1,6 @@
 //! Checks the Vagrant instructions in `README.md` and `vagrant/README.md`, using Vagrant's Docker
 //! provider on a test host.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::Value;
 use std::process::Command;
 use tests::ethereum::client_archive;

@@ -1,8 +1,6 @@
 //! `-e name=value` makes every value a string, so the bundled playbooks must convert their booleans
 //! and numbers.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::{Map, Value, json};
 use tests::checkout::Checkout;
 use tests::program::{binary_path, repository_root};

@@ -1,7 +1,5 @@
 //! Changes to login access do not lock anyone out, even without `revert_after`.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use tests::{Hosts, Program};
 
 const SITE: &str = r#"

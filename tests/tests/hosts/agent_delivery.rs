@@ -2,8 +2,6 @@
 //! `tests/run` repeats these tests with the optimised program, once with its agents alongside and
 //! once with them embedded.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use tests::bus::Bus;

@@ -1,7 +1,5 @@
 //! Logging in to a real NATS server with passwords, NKeys and client certificates.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use std::path::Path;
 use tests::Program;
 use tests::bus::Bus;

@@ -1,7 +1,5 @@
 //! Connection types and `become`, including their error messages.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::PathBuf;
 use tempfile::TempDir;
 use tests::hosts::CAROLS_PASSWORD;

@@ -1,7 +1,5 @@
 //! The `firewall` module on each real firewall, checked by connecting from two other machines.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::net::TcpStream;
 use std::time::Duration;
 use tests::{Hosts, Program, poll_for};

@@ -1,7 +1,5 @@
 //! The packages of `.ci/release`, each installed on a fresh host without Rust.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use tests::program::binary_path;
 use tests::{Hosts, Program, readme};
 

@@ -1,7 +1,5 @@
 //! Revocation and removal with real accounts, services, firewalls and cloned machines.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use tests::{Hosts, Program};
 
 struct Site {

@@ -1,7 +1,5 @@
 //! Prune, drift and the lockout guard, with real accounts, crontabs and sshd.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use tests::{Hosts, Program};
 
 const PRUNE: &str = "apply --yes --prune --prune-max 99";

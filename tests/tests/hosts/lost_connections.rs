@@ -1,8 +1,6 @@
 //! A lost connection neither kills a command nor makes it run twice, and a step that gives up the
 //! connection does not escape the lockout guard.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use tests::{Hosts, Program, Run, poll_until};
 
 /// The command ends when the test creates `/run/continue`.

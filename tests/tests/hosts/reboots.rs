@@ -1,7 +1,5 @@
 //! A host's records survive reboots during an apply.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::Path;
 use tests::{Hosts, Program};
 

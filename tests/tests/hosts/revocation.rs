@@ -1,8 +1,6 @@
 //! Access that an apply has revoked stays revoked if the controller disappears. Only a real lockout
 //! is rolled back.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use rustix::process::{Pid, Signal, kill_process};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;

@@ -1,7 +1,5 @@
 //! A host that enforces SELinux. One test covers everything, because the guest is slow to boot.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::PathBuf;
 use tests::checkout::Checkout;
 use tests::hosts::SelinuxGuest;

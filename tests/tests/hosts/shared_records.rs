@@ -1,7 +1,5 @@
 //! One machine's record, written by several logins.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use tests::program::{agents, binary_path};
 use tests::{Hosts, Program};
 

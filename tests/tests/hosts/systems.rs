@@ -1,8 +1,6 @@
 //! System modules on real hosts, checked by their real effects: packet filters, mounted file
 //! systems, logins, cron jobs, packages and reboots.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::net::{SocketAddr, TcpStream};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};

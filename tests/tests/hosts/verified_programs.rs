@@ -1,7 +1,5 @@
 //! `systemd_unit` and `binary` check their result, as the running process shows.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::{Value, json};
 use tests::{Hosts, Program, Run, poll_until};
 

@@ -5,8 +5,6 @@
 //! By default, the test uses a fixed sample of fault points. Set `ENGINE_FAULTS` to `all` or to a
 //! comma-separated list such as `7,12`.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 use tests::bus::{Bus, RunningProcess};

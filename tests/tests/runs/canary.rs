@@ -2,8 +2,6 @@
 //! output, nor in a process's command line or a log unless the argument is inherently public, such
 //! as a name.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};

@@ -8,8 +8,6 @@
 //!
 //! Each distinct package list builds an image layer, so reuse the list of another test if possible.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod controller_inputs;
 mod cut_short;
 mod pause;

@@ -1,8 +1,6 @@
 //! Plans for fresh hosts describe the finished host: typical playbooks show all the text that they
 //! will write, and the plan for random tasks and packages matches their apply.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;

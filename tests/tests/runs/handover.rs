@@ -1,8 +1,6 @@
 //! A host starts with the core agent, and the full agent takes over mid-run without losing anything
 //! that the run has done or planned.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 use tests::program::{binary_path, engine_command};

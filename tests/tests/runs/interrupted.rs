@@ -4,8 +4,6 @@
 //! By default, the test uses a fixed sample of the points. `ENGINE_MOMENTS` takes `all`, as in
 //! `tests/run --all`, or a comma-separated list such as `7,12`.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;

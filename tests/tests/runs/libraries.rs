@@ -1,8 +1,6 @@
 //! Python and Node.js libraries requested by loop items or consecutive tasks are installed one at a
 //! time, each with its own result.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use serde_json::{Value, json};
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

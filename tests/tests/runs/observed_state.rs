@@ -1,7 +1,5 @@
 //! Modules report ok only for state that they have observed, with the real tools.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod debian;
 mod dnf;
 mod firewalls;

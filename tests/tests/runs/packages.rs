@@ -1,8 +1,6 @@
 //! Package tasks give the same results with and without pipelining. A plan resolves their packages
 //! together; an apply installs them task by task.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod architectures;
 mod constraints;
 mod environment;

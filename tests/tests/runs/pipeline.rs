@@ -2,8 +2,6 @@
 //! fresh clones with different paths and users. Every plan is either applied exactly or refused,
 //! with a reason, before anything changes.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

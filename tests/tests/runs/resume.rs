@@ -1,8 +1,6 @@
 //! Applies on real hosts that are interrupted and resumed give the same result as an undisturbed
 //! apply.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 use tests::host_state::HostState;

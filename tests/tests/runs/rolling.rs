@@ -1,7 +1,5 @@
 //! Applying, resuming and undoing a rolling update of the etcd cluster from the manual's guide.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use tests::program::repository_root;
 use tests::{Hosts, Program, poll_until};
 

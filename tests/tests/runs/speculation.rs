@@ -1,8 +1,6 @@
 //! Speculation that happens only on remote hosts: includes that are expanded before their turn, and
 //! content that is sent before it is requested. `node-0` is always the slow host.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use tests::{Hosts, Program};
 
 const EXPANDED_EARLY: &str = "expanded an include before its turn";

@@ -73,7 +73,7 @@ fn transitions(hosts: &Hosts) -> BTreeSet<(usize, String, bool)> {
     let states: Vec<BTreeSet<&str>> =
         log.lines().map(|line| line.split_terminator(',').collect()).collect();
     let mut all = BTreeSet::new();
-    for (task, pair) in states[1..].chunks_exact(2).enumerate() {
+    for (task, pair) in states[1..].as_chunks::<2>().0.iter().enumerate() {
         let changed = pair[0].symmetric_difference(&pair[1]);
         all.extend(changed.map(|name| (task, (*name).to_owned(), pair[1].contains(name))));
     }

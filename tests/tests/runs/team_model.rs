@@ -3,8 +3,6 @@
 //!
 //! `ENGINE_TEAM_SEEDS` selects other seeds: a list, or `all`.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::collections::BTreeSet;
 use tests::{Hosts, Program};
 

@@ -1,7 +1,5 @@
 //! Real tools from PyPI that invoke Ansible's commands keep working with `engine` in their place.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tests::hosts::{Hosts, cache_dir};

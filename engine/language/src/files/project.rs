@@ -216,7 +216,7 @@ fn normalise_git_url(url: &str) -> Option<String> {
     let path = if host.is_empty() { path } else { path.trim_start_matches('/') };
     let name =
         if host.is_empty() { path.to_owned() } else { format!("{}/{path}", host.to_lowercase()) };
-    Some(name).filter(|_| !path.is_empty())
+    (!path.is_empty()).then_some(name)
 }
 
 #[cfg(test)]

@@ -68,7 +68,7 @@ pub(super) fn send_request(
     let helper = idle.take().map_or_else(|| PythonHelper::start(path), Ok)?;
     let (helper, reply) = helper.run_request(request, handler);
     // Discard a process that has exited, so that the next call starts a new one.
-    *idle = Some(helper).filter(|_| !matches!(reply, Err(PluginError::NoPython(_))));
+    *idle = (!matches!(reply, Err(PluginError::NoPython(_)))).then_some(helper);
     reply
 }
 
@@ -102,7 +102,7 @@ fn start_action_process(path: &Path) -> Result<PythonHelper, PluginError> {
     let mut idle = FORK_SERVER.lock().unwrap_or_else(PoisonError::into_inner);
     let server = idle.take().map_or_else(|| PythonHelper::start(path), Ok)?;
     let (server, reply) = server.run_request(&messages::fork_request(path), &mut |_| Ok(None));
-    *idle = Some(server).filter(|_| !matches!(reply, Err(PluginError::NoPython(_))));
+    *idle = (!matches!(reply, Err(PluginError::NoPython(_)))).then_some(server);
     drop(idle);
     if let Ok(Value::Str(socket)) = reply
         && let Ok(forked) = PythonHelper::connect(&socket)

@@ -4,7 +4,7 @@
 use aes::Aes256;
 use aes::cipher::{KeyIvInit, StreamCipher};
 use ctr::Ctr128BE;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
 use sha2::Sha256;
 use std::fs::File;

@@ -2,6 +2,7 @@
 
 use super::{FORMAT, PlanDocument, VERSION};
 use crate::Plan;
+use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::write::write_private;
 use serde::{Deserialize, Serialize};
@@ -145,10 +146,10 @@ fn has_digest(value: &impl Serialize, digest: &str) -> bool {
 
 /// Returns the SHA-256 of a value's compact JSON, in hex.
 fn json_digest(value: &impl Serialize) -> serde_json::Result<String> {
-    let mut writer = std::io::BufWriter::new(Sha256::new());
+    let mut writer = std::io::BufWriter::new(digest_io::IoWrapper(Sha256::new()));
     serde_json::to_writer(&mut writer, value)?;
     let digest = writer.into_inner().map_err(|error| serde_json::Error::io(error.into_error()))?;
-    Ok(format!("{:x}", digest.finalize()))
+    Ok(HEXLOWER.encode(&digest.0.finalize()))
 }
 
 /// Completes a plan of 0.4.0 or earlier, which has a role only as the prefix of a task's name. It counts

@@ -87,7 +87,7 @@ mod tests {
         let install = |byte: u8| {
             let content = vec![byte; 1 << 20];
             write::write_private(&agent, &content).unwrap();
-            format!("{:x}", Sha256::digest(content))
+            data_encoding::HEXLOWER.encode(&Sha256::digest(content))
         };
         let hash = || hash_and_size_with(&agent, Some(&cache)).unwrap().0;
         let first = install(1);

@@ -270,7 +270,7 @@ mod tests {
         std::fs::write(&path, "one").unwrap();
         let embedded = EmbeddedAgent {
             machine: Platform::local().name,
-            hash: format!("{:x}", Sha256::digest("two")).leak(),
+            hash: data_encoding::HEXLOWER.encode(&Sha256::digest("two")).leak(),
             size: 3,
             zstd: compress(&b"two"[..], UploadFormat::Zstd).unwrap().leak(),
             xz: compress(&b"two"[..], UploadFormat::Xz).unwrap().leak(),
@@ -287,7 +287,7 @@ mod tests {
             let identity = agent.identity().await.unwrap();
             assert_eq!(
                 (identity.size, &identity.hash),
-                (bytes.len() as u64, &format!("{:x}", Sha256::digest(bytes)))
+                (bytes.len() as u64, &data_encoding::HEXLOWER.encode(&Sha256::digest(bytes)))
             );
             for form in UploadFormat::ALL.into_iter().filter(|form| agent.is_available_as(*form)) {
                 let (compressed, mut unpacked) =

@@ -210,7 +210,9 @@ mod tests {
         extension: &'static str,
     ) -> (u16, std::thread::JoinHandle<Vec<String>>) {
         let config = own.map(|(certificate, key)| {
-            ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            #[expect(deprecated, reason = "the client uses ring too")]
+            let provider = rustls::crypto::ring::default_provider();
+            ServerConfig::builder_with_provider(Arc::new(provider))
                 .with_safe_default_protocol_versions()
                 .unwrap()
                 .with_no_client_auth()

@@ -133,7 +133,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let existing_name = if is_present {
             Some(name.clone())
         } else {
-            Some(args.name.clone()).filter(|_| host.is_unchanged_by_plan(KIND, &name))
+            host.is_unchanged_by_plan(KIND, &name).then_some(args.name.clone())
         };
         let existing_name = match existing_name {
             Some(name) if is_present || exists(&name, host)? => name,

@@ -1,7 +1,7 @@
 //! Converts a change that is about to be made to the form in which it is compared with the plan.
 
 use super::FINGERPRINT_BYTES;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use protocol::change::{Change, Field};
 use protocol::model::planned::{Attribute, Certainty, Fingerprint, PlannedValue, ResourceChange};
 use protocol::model::resource::ResourceId;

@@ -586,7 +586,7 @@ impl Mounts<'_> {
                     || self.host.has_planned_signatures(&line.source)
             }
         };
-        self.host.replace_directory(path, Some(cause.as_str()).filter(|_| !is_empty))?;
+        self.host.replace_directory(path, (!is_empty).then_some(cause.as_str()))?;
         // Even an empty file system brings its own root directory.
         let resolved = self.host.files().resolve_symlinks(path)?;
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(&resolved) {

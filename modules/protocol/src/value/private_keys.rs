@@ -1,6 +1,7 @@
 //! Recognises private keys by their content, so that output can omit them.
 
 use crate::value::{Map, SECRET_PLACEHOLDER, Value};
+use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -31,7 +32,10 @@ pub fn redact(text: &str) -> Cow<'_, str> {
     for key in spans.chunk_by(|a, b| text[a.end..b.start].trim().is_empty()) {
         let (start, end) = (key[0].start, key[key.len() - 1].end);
         out.push_str(&text[copied_until..start]);
-        out.push_str(&format!("(private key {:.16x})", Sha256::digest(&text[start..end])));
+        out.push_str(&format!(
+            "(private key {})",
+            HEXLOWER.encode(&Sha256::digest(&text[start..end])[..8])
+        ));
         copied_until = end;
     }
     (out + &text[copied_until..]).into()

@@ -41,7 +41,7 @@ impl Key {
 
     /// Returns the node ID: the uncompressed public point without its first byte.
     pub fn id(&self) -> String {
-        HEXLOWER.encode(&self.0.verifying_key().to_encoded_point(false).as_bytes()[1..])
+        HEXLOWER.encode(&self.0.verifying_key().to_sec1_point(false).as_bytes()[1..])
     }
 
     /// Signs a message.

@@ -151,7 +151,7 @@ impl Grouping {
                 }
                 "is_virtual" => {
                     let is_virtual = host_vars.get("is_virtual").is_some_and(Value::truthy);
-                    groups.extend(Some("is_virtual".to_owned()).filter(|_| is_virtual));
+                    groups.extend(is_virtual.then_some("is_virtual".to_owned()));
                     continue;
                 }
                 "services" => {

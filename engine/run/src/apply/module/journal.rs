@@ -7,7 +7,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
 use crate::vars::HostScope;
 use data_encoding::HEXLOWER;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use language::diagnostic::{Diagnostic, Result};
 use language::template::with_constant_volatile_values;
 use protocol::ledger::TaskMetadata;
@@ -234,7 +234,7 @@ async fn send_step(ctx: &TaskContext<'_>, target: &Target, step: Box<JournalStep
 
 /// Returns the HMAC-SHA256 of a string.
 fn hmac_sha256(key: &[u8], text: &str) -> Vec<u8> {
-    let mut mac = <Hmac<Sha256> as Mac>::new_from_slice(key)
+    let mut mac = <Hmac<Sha256> as KeyInit>::new_from_slice(key)
         .unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"));
     mac.update(text.as_bytes());
     mac.finalize().into_bytes().to_vec()

@@ -8,6 +8,7 @@
 use super::records::skipped::definition_digest;
 use crate::graph::check::has_template;
 use crate::graph::{Step, StepKind};
+use data_encoding::HEXLOWER;
 use language::yaml::Node;
 use sha2::{Digest, Sha256};
 use std::collections::{HashMap, HashSet};
@@ -164,7 +165,7 @@ fn digest(step: &Step) -> Option<String> {
         vec![step.context.role.as_ref().map_or("", |role| role.name.as_str()), step.module()];
     parts.extend(task.name.iter().chain(subject).chain(notified).filter_map(Node::as_str));
     parts.extend(step.context.tags.iter().map(String::as_str));
-    Some(format!("{:.12x}", Sha256::digest(parts.join("\n"))))
+    Some(HEXLOWER.encode(&Sha256::digest(parts.join("\n"))[..6]))
 }
 
 /// Returns the unrendered names that a task notifies.

@@ -175,8 +175,7 @@ impl TaskContext<'_> {
                 format!("item {}, {text}", reported_label.as_deref().unwrap_or_default())
             });
             self.finish_item(&scope, &outcome);
-            *lock(&previous_result) =
-                Some(outcome.value.clone()).filter(|_| self.task.register.is_some());
+            *lock(&previous_result) = self.task.register.is_some().then_some(outcome.value.clone());
             outcomes.push(outcome);
             if unreachable || should_break || self.run.has_deviated(self.host) {
                 break;

@@ -6,9 +6,9 @@ use crate::x509::asn1::decode::{
 };
 use formats::digest;
 use protocol::value::Value;
-use sha3::Shake128;
-use sha3::Shake256;
-use sha3::digest::{ExtendableOutput, Update};
+use shake::Shake128;
+use shake::Shake256;
+use shake::digest::{ExtendableOutput, Update};
 
 /// Elliptic curves: OID, name and size in bits.
 const CURVES: &[(&str, &str, i64)] = &[

@@ -53,7 +53,9 @@ fn decode_string(element: &Element<'_>) -> String {
         0x1e => {
             let units: Vec<u16> = element
                 .content
-                .chunks_exact(2)
+                .as_chunks::<2>()
+                .0
+                .iter()
                 .map(|pair| u16::from_be_bytes([pair[0], pair[1]]))
                 .collect();
             String::from_utf16_lossy(&units)
@@ -61,7 +63,9 @@ fn decode_string(element: &Element<'_>) -> String {
         0x1c => {
             let units = element
                 .content
-                .chunks_exact(4)
+                .as_chunks::<4>()
+                .0
+                .iter()
                 .map(|four| u32::from_be_bytes([four[0], four[1], four[2], four[3]]));
             units.map(|unit| char::from_u32(unit).unwrap_or(char::REPLACEMENT_CHARACTER)).collect()
         }

@@ -81,7 +81,7 @@ impl TlsConnector {
         if let Some(settings) = self.client_config.get() {
             return Ok(settings.clone());
         }
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(crypto_provider());
         let verifier = self.verifier(&provider)?;
         let builder = ClientConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
@@ -156,9 +156,8 @@ pub fn verify_certificate_chain(
     let chain: Vec<CertificateDer<'_>> =
         chain.iter().map(|der| CertificateDer::from(der.as_slice())).collect();
     let (leaf, intermediates) = chain.split_first().ok_or("the server sent no certificate")?;
-    let verifier = TlsConnector::of(request)
-        .verifier(&ring::default_provider())
-        .map_err(super::error_message)?;
+    let verifier =
+        TlsConnector::of(request).verifier(&crypto_provider()).map_err(super::error_message)?;
     verifier
         .verify_server_cert(leaf, intermediates, &name, &[], UnixTime::now())
         .map(drop)
@@ -265,6 +264,14 @@ impl Transport for TlsTransport {
     }
 }
 
+#[expect(
+    deprecated,
+    reason = "every host receives the agent, and aws-lc would add a second crypto library"
+)]
+fn crypto_provider() -> rustls::crypto::CryptoProvider {
+    ring::default_provider()
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::{Request, send_request};
@@ -299,7 +306,7 @@ mod tests {
         trusted: &rcgen::Certificate,
     ) -> Result<Vec<u8>, String> {
         let key = PrivateKeyDer::from_pem_slice(own.1.serialize_pem().as_bytes()).unwrap();
-        let settings = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let settings = ServerConfig::builder_with_provider(Arc::new(crypto_provider()))
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()

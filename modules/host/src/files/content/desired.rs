@@ -82,7 +82,7 @@ pub fn parse_displayed_digest(text: &str) -> Option<(&str, u64)> {
     let is_digest = hash.len() == 64
         && hash.bytes().all(|byte| byte.is_ascii_hexdigit())
         && size.bytes().all(|byte| byte.is_ascii_digit());
-    Some((hash, size.parse().ok()?)).filter(|_| is_digest)
+    is_digest.then_some((hash, size.parse().ok()?))
 }
 
 #[cfg(test)]

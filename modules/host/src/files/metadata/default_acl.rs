@@ -18,13 +18,14 @@ const OTHERS_TAG: u16 = 0x20;
 /// Returns the permissions of an ACL's entry. An ACL is a four-byte version followed by eight bytes
 /// per entry: tag, permissions and ID.
 pub(in crate::files) fn permissions(acl: &[u8], tag: u16) -> Option<u32> {
-    let entry = acl.get(4..)?.chunks_exact(8).find(|entry| entry[..2] == tag.to_le_bytes())?;
+    let entry =
+        acl.get(4..)?.as_chunks::<8>().0.iter().find(|entry| entry[..2] == tag.to_le_bytes())?;
     Some(u32::from(entry[2] & 7))
 }
 
 /// Returns true if no entry of an access ACL denies `permission` to a user other than the owner.
 pub(in crate::files) fn grants_everyone(acl: &[u8], permission: u32) -> bool {
-    let mut entries = acl.get(4..).unwrap_or_default().chunks_exact(8);
+    let mut entries = acl.get(4..).unwrap_or_default().as_chunks::<8>().0.iter();
     entries
         .all(|entry| entry[..2] == OWNER_TAG.to_le_bytes() || u32::from(entry[2]) & permission != 0)
 }

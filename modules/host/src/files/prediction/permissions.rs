@@ -64,8 +64,8 @@ impl Files<'_> {
         // The plan may have changed the attributes.
         let is_untouched =
             |path: &PathBuf| matches!(self.host.overlay.lookup(path), OverlayEntry::Untracked);
-        if let Some(immutable_path) = Some(&step.resolved)
-            .filter(|_| removes_tree)
+        if let Some(immutable_path) = removes_tree
+            .then_some(&step.resolved)
             .and_then(|resolved| remove::first_immutable_path(resolved))
             .filter(is_untouched)
         {

@@ -302,7 +302,7 @@ impl Files<'_> {
                 self.host.overlay.unknown_content.insert(step.resolved.clone(), creator.clone());
             }
         }
-        change.brought_by = Some(creator).filter(|_| !is_partly_known);
+        change.brought_by = (!is_partly_known).then_some(creator);
         change
     }
 
@@ -369,8 +369,9 @@ impl Files<'_> {
         let mut change = Change::new(Action::Update, Kind::File, crate::files::display_path(path))
             .field("content", unknown, after);
         change.fields.iter_mut().for_each(|field| field.partial = Some(PartialContent::Lines));
-        change.brought_by = Some(creator)
-            .filter(|_| !matches!(self.host.overlay.lookup(&resolved), OverlayEntry::Present(_)));
+        change.brought_by =
+            (!matches!(self.host.overlay.lookup(&resolved), OverlayEntry::Present(_)))
+                .then_some(creator);
         Ok(Some(change))
     }
 }

@@ -92,13 +92,12 @@ impl BatchTransaction {
             let [before, after] = [&step.before, &step.after].map(|version| {
                 Some(PackageMetadata::without_relations(&step.name, version.as_ref()?))
             });
-            Some(AffectedPackage {
+            (!is_downgrade).then_some(AffectedPackage {
                 lines: lines.get(step.name.as_str())?.clone(),
                 name: step.name,
                 before,
                 after,
             })
-            .filter(|_| !is_downgrade)
         };
         let is_native = lines.keys().all(|name| !name.contains(':'));
         let affected = parse_simulation(apt_output)

@@ -205,7 +205,7 @@ impl<'s> Rewriter<'s> {
             Token::VariableEnd => Some(*start),
             _ => None,
         });
-        for pair in delimiters.collect::<Vec<_>>().chunks_exact(2) {
+        for pair in delimiters.collect::<Vec<_>>().as_chunks::<2>().0.iter() {
             let (from, to) = (pair[0], pair[1]);
             let marker = unknown_marker("{{", &self.source[from..to], "}}");
             let call = format!("{END_OUTPUT}({BEGIN_EXPRESSION}() and '{marker}', ");

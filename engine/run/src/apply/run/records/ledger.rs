@@ -25,7 +25,7 @@ pub(crate) fn stable_task_id(host: &str, name: &str, is_named: bool, location: &
     let (file, line) = location.rsplit_once(':').unwrap_or((location, ""));
     let file = std::path::Path::new(file).file_name().unwrap_or_default().to_string_lossy();
     let line = if is_named { "" } else { line };
-    format!("{:.8x}", Sha256::digest([host, name, &file, line].join("\n")))
+    HEXLOWER.encode(&Sha256::digest([host, name, &file, line].join("\n"))[..4])
 }
 
 /// Returns the timestamp prefix of the ID of a run that started at this time.

@@ -3,6 +3,7 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
+use data_encoding::HEXLOWER;
 use host::ledger::{Inspection, Query, RunReport, ledger_query};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -120,7 +121,7 @@ impl LedgerUsage {
     /// Records which commands make a task irreversible. Their texts must be redacted.
     pub(crate) fn record_command_lines(&self, host: &str, task: String, changes: &[Change]) {
         let commands = changes.iter().filter(|change| change.action == Action::Run);
-        let digests = commands.map(|change| format!("{:.12x}", Sha256::digest(&change.name)));
+        let digests = commands.map(|change| HEXLOWER.encode(&Sha256::digest(&change.name)[..6]));
         let mut hosts = lock(&self.hosts);
         let usage = hosts.entry(host.to_owned()).or_default();
         usage.command_digests.entry(task).or_default().extend(digests);

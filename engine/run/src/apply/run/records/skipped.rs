@@ -3,6 +3,7 @@
 
 use crate::apply::run::Run;
 use crate::graph::Step;
+use data_encoding::HEXLOWER;
 use host::ledger::{LoopItem, Skip, SkipSubject, SkippedTask, SkippedTasks};
 use language::yaml::Node;
 
@@ -117,7 +118,7 @@ pub(crate) fn definition_digest(task: &Task) -> String {
         digest.update(node.raw_value().redacted().to_string());
         digest.update([0]);
     }
-    format!("{:.12x}", digest.finalize())
+    HEXLOWER.encode(&digest.finalize()[..6])
 }
 
 fn unrendered_name_and_location(task: &Task) -> (&str, String) {

@@ -3,6 +3,7 @@
 
 use super::skipped::definition_digest;
 use crate::apply::run::{PlayOccurrence, Run};
+use data_encoding::HEXLOWER;
 use host::ledger::{InventoryId, RunScope, Stage, TaskSource};
 use language::files::checkout::repository_root;
 use language::files::project::Project;
@@ -100,7 +101,7 @@ impl RunSource {
                 format!("{file}\n{}", play.name.as_ref().unwrap_or(&play.hosts).raw_value());
             let count = counts.entry(label.clone()).or_default();
             *count += 1;
-            let key = format!("{:.12x}", Sha256::digest(format!("{label}\n{count}")));
+            let key = HEXLOWER.encode(&Sha256::digest(format!("{label}\n{count}"))[..6]);
             playbooks.plays.push(PlaySource { play, key, shared_file });
         }
         self.playbooks.get_or_init(|| playbooks);
@@ -218,7 +219,7 @@ impl Run {
                 .unwrap_or_default(),
             omits_tasks,
             selection: if omits_tasks {
-                format!("{:.12x}", Sha256::digest(format!("{selection:?}")))
+                HEXLOWER.encode(&Sha256::digest(format!("{selection:?}"))[..6])
             } else {
                 String::new()
             },

@@ -1,6 +1,7 @@
 //! Compares what a run depends on between its first controller and a standby, which must resume
 //! with the same inputs or not at all. Only digests leave a controller.
 
+use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::environment::changed_variable_error;
 use language::files::inputs;
@@ -100,7 +101,7 @@ fn changed_file<'a>(original: &'a RunInputs, local: &'a RunInputs) -> Option<&'a
 
 /// Returns a digest that is short enough for a record to hold hundreds of them.
 fn digest(bytes: &[u8]) -> String {
-    format!("{:.12x}", Sha256::digest(bytes))
+    HEXLOWER.encode(&Sha256::digest(bytes)[..6])
 }
 
 /// Returns what a git command prints in the working directory. Outside a repository it prints

@@ -2,6 +2,7 @@
 
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
+use data_encoding::HEXLOWER;
 use host::ledger::undo::{Rollout, UndoRecording, encode_undo_recording};
 use language::locks::lock;
 use plan::document::UndoSummary;
@@ -202,7 +203,7 @@ impl Run {
     /// Returns what tells this controller from others with the same names, such as CI runners.
     pub(crate) fn controller_id(&self) -> Option<String> {
         let digest = |key| Sha256::new().chain_update("controller").chain_update(key).finalize();
-        self.operator_key().map(|key| format!("{:.12x}", digest(key)))
+        self.operator_key().map(|key| HEXLOWER.encode(&digest(key)[..6]))
     }
 
     /// Makes a host keep undo data for a request.

@@ -7,6 +7,7 @@ use crate::apply::run::connection_options::Target;
 use crate::graph::Step;
 use crate::graph::compile::include_search::IncludeSearch;
 use crate::vars::PlayInstance;
+use data_encoding::HEXLOWER;
 use futures::FutureExt;
 use host::ledger::{Query, SkippedCommands};
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -35,7 +36,7 @@ pub(crate) fn marker_digest(task: &Task) -> Option<String> {
     let markers = task.action.args.iter().filter(|(name, _)| MARKER_ARGUMENTS.contains(&&**name));
     let text: String =
         markers.map(|(name, node)| format!("{name} {}\n", node.raw_value().redacted())).collect();
-    (!text.is_empty()).then(|| format!("{:.12x}", Sha256::digest(text)))
+    (!text.is_empty()).then(|| HEXLOWER.encode(&Sha256::digest(text)[..6]))
 }
 
 /// Returns true if only the controller knows whether a guarded task has succeeded. The items of a loop

@@ -52,7 +52,7 @@ impl RecordKeys {
     /// Returns the number of keys, a random content key encrypted with each, and the encrypted
     /// text. `None` if there is no key, or no random numbers are available.
     pub(in crate::records::ledger) fn encrypt(&self, text: Vec<u8>) -> Option<Vec<u8>> {
-        let keys = self.0.chunks_exact(KEY_BYTES);
+        let keys = self.0.as_chunks::<KEY_BYTES>().0.iter();
         let mut output = vec![u8::try_from(keys.len()).ok().filter(|count| *count > 0)?];
         let mut content_key = [0; KEY_BYTES];
         SystemRandom::new().fill(&mut content_key).ok()?;
@@ -68,7 +68,7 @@ impl RecordKeys {
         let (count, rest) = data.split_first()?;
         let (wrapped, text) = rest.split_at_checked(usize::from(*count) * WRAPPED_KEY_BYTES)?;
         let content_key = wrapped.chunks(WRAPPED_KEY_BYTES).find_map(|wrapped| {
-            self.0.chunks_exact(KEY_BYTES).find_map(|key| decrypt(key, wrapped))
+            self.0.as_chunks::<KEY_BYTES>().0.iter().find_map(|key| decrypt(key, wrapped))
         })?;
         decrypt(&content_key, text)
     }
