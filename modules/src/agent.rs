@@ -266,6 +266,7 @@ fn send_hello(
         pending_handlers: pending,
         lock_response,
         notices,
+        has_ledger: host::ledger::exists(),
         ..Hello::new(user.to_owned(), filesystem_id)
     });
     output.write_all(&hello.to_frame()?)?;

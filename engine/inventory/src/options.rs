@@ -3,12 +3,12 @@
 
 use crate::ReadOptions;
 use language::diagnostic::{Diagnostic, Result};
-use language::template::{Binding, Condition, Scope, Templates};
+use language::template::FixedScope;
+use language::template::{Condition, Scope, Templates};
 use language::yaml::{Data, Node};
 use protocol::arguments::FromValue;
 use protocol::value::{Map, Value};
 use services::{Environment, Failure};
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// The options of one file.
@@ -21,21 +21,6 @@ pub(super) struct Options<'a> {
     scope: Arc<dyn Scope>,
     /// Warnings about incomplete results. Parallel requests may add them.
     warnings: Mutex<Vec<String>>,
-}
-
-/// A template scope that contains only these variables.
-pub(super) struct FixedScope(pub(super) Arc<Map>);
-
-impl Scope for FixedScope {
-    fn lookup(&self, name: &str) -> Option<Binding> {
-        self.0.get(name).cloned().map(Binding::Value)
-    }
-    fn names(&self) -> Vec<String> {
-        self.0.keys().map(Value::to_string).collect()
-    }
-    fn search_path(&self, _kind: &str) -> Vec<PathBuf> {
-        Vec::new()
-    }
 }
 
 impl<'a> Options<'a> {

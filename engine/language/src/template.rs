@@ -41,7 +41,7 @@ pub use scope::omit::OMIT;
 pub use scope::settings::{TemplateSettings, ansible_managed, configure, user_name};
 pub use scope::speculation::speculatively;
 pub use scope::volatile::{are_volatile_values_constant, with_constant_volatile_values};
-pub use scope::{Binding, Scope, Scopes};
+pub use scope::{Binding, FixedScope, Scope, Scopes};
 use std::path::PathBuf;
 use std::sync::Arc;
 pub use syntax::free_variables::TemplateReferences;

@@ -101,6 +101,10 @@ pub(crate) struct Agent {
     pub(crate) lock_result: Option<LockResponse>,
     /// Set once the agent has the run's lock, or is known to need none.
     pub(crate) has_joined_run: tokio::sync::OnceCell<()>,
+    /// True if the host had a ledger when the agent started.
+    pub(crate) has_ledger: bool,
+    /// True if the run must leave no record and take no lock through this agent.
+    pub(crate) is_unrecorded: bool,
     /// Messages for the user about the state stored on the host.
     pub(crate) notices: Vec<String>,
     /// True once the agent's login is recorded, so that it can be restarted.
@@ -173,42 +177,48 @@ impl Agent {
         let hello = tokio::time::timeout(START_TIMEOUT, handshake).await;
         let AgentProcess { stdin, stdout, stderr_tail, exit_code, full_agent, .. } = started;
         let stdout = BufReader::with_capacity(READ_BUFFER_BYTES, stdout);
-        let Hello { user, pid, pending_handlers, file_system_id, lock_response, notices, .. } =
-            match hello {
-                Ok(Ok(Some(FromAgent::Hello(hello)))) if hello.version == wire::VERSION => hello,
-                Ok(Ok(Some(FromAgent::Hello(Hello { version, .. })))) => {
-                    let summary =
-                        format!("the agent on {host} has version {version}, not {}", wire::VERSION);
-                    let error = Diagnostic::new(Kind::Unreachable, summary);
-                    return Err(Box::new(error.hint("remove ~/.cache/engine on the host to upload the agent again. Agents in this program's directory must match its version")));
-                }
-                Ok(Ok(Some(_))) => {
-                    return Err(Box::new(Diagnostic::new(
-                        Kind::Unreachable,
-                        format!("the agent on {host} did not start with a handshake"),
-                    )));
-                }
-                Ok(Ok(None)) => {
-                    return Err(Box::new(exit_error(host, &stderr_tail, exit_code, None).await));
-                }
-                Ok(Err(e)) => {
-                    return Err(Box::new(
-                        exit_error(host, &stderr_tail, exit_code, Some(&e)).await,
-                    ));
-                }
-                Err(_) => {
-                    let error = Diagnostic::new(
-                        Kind::Unreachable,
-                        format!(
-                            "the agent on {host} did not respond for {} seconds",
-                            START_TIMEOUT.as_secs()
-                        ),
-                    );
-                    return Err(Box::new(
-                        stderr_tail.last_lines().into_iter().fold(error, Diagnostic::note),
-                    ));
-                }
-            };
+        let Hello {
+            user,
+            pid,
+            has_ledger,
+            pending_handlers,
+            file_system_id,
+            lock_response,
+            notices,
+            ..
+        } = match hello {
+            Ok(Ok(Some(FromAgent::Hello(hello)))) if hello.version == wire::VERSION => hello,
+            Ok(Ok(Some(FromAgent::Hello(Hello { version, .. })))) => {
+                let summary =
+                    format!("the agent on {host} has version {version}, not {}", wire::VERSION);
+                let error = Diagnostic::new(Kind::Unreachable, summary);
+                return Err(Box::new(error.hint("remove ~/.cache/engine on the host to upload the agent again. Agents in this program's directory must match its version")));
+            }
+            Ok(Ok(Some(_))) => {
+                return Err(Box::new(Diagnostic::new(
+                    Kind::Unreachable,
+                    format!("the agent on {host} did not start with a handshake"),
+                )));
+            }
+            Ok(Ok(None)) => {
+                return Err(Box::new(exit_error(host, &stderr_tail, exit_code, None).await));
+            }
+            Ok(Err(e)) => {
+                return Err(Box::new(exit_error(host, &stderr_tail, exit_code, Some(&e)).await));
+            }
+            Err(_) => {
+                let error = Diagnostic::new(
+                    Kind::Unreachable,
+                    format!(
+                        "the agent on {host} did not respond for {} seconds",
+                        START_TIMEOUT.as_secs()
+                    ),
+                );
+                return Err(Box::new(
+                    stderr_tail.last_lines().into_iter().fold(error, Diagnostic::note),
+                ));
+            }
+        };
         tracing::debug!(host, user, "the agent is ready");
         let (frames, outgoing) = mpsc::channel(8);
         let pending = Arc::new(Mutex::new(PendingRequests::default()));
@@ -238,6 +248,8 @@ impl Agent {
             pending_handlers,
             lock_result: lock_response,
             has_joined_run: Default::default(),
+            has_ledger,
+            is_unrecorded: false,
             notices,
             link,
             frames,

@@ -129,6 +129,15 @@ impl Host {
             }
             (agent, _) => agent?,
         };
+        if agent.is_unrecorded {
+            if matches!(request.operation, wire::Operation::JournalOnly) {
+                return Ok(SentRequest::ready_response(Ok(Response {
+                    id: request.id,
+                    ..Response::default()
+                })));
+            }
+            request.remove_records();
+        }
         self.account_for_future_becomes(user, &mut request);
         if !request.is_for_ledger() {
             self.add_session(shared, &agent, self.become_user(user), &mut request).await?;
@@ -156,7 +165,8 @@ impl Host {
     /// Sends a request to every agent that still responds.
     pub(crate) async fn send_to_running_agents(&self, request: &Request) -> Vec<SentRequest> {
         let mut pending = Vec::new();
-        for agent in self.live_agents() {
+        let has_answer = |agent: &Arc<Agent>| !agent.is_unrecorded || !request.is_for_ledger();
+        for agent in self.live_agents().into_iter().filter(has_answer) {
             let request = Box::new(request.clone());
             let sent = if request.is_live() {
                 agent.send_request(request).await
@@ -174,7 +184,8 @@ impl Host {
     /// Records the end of a run on all live agents; `succeeded` means that it succeeded on all
     /// hosts. Returns an error message for each agent that could not record it.
     pub(crate) async fn record_run_end(&self, run: ledger::Run, succeeded: bool) -> Vec<String> {
-        let agents = self.live_agents();
+        let mut agents = self.live_agents();
+        agents.retain(|agent| !agent.is_unrecorded);
         let results = futures::future::join_all(
             agents.iter().map(|agent| agent.record_run_end(run.clone(), succeeded)),
         )
@@ -190,6 +201,11 @@ impl Host {
         let agents: Vec<Arc<Agent>> =
             self.agents().values().filter_map(|slot| slot.get()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.delete_resume_data())).await;
+    }
+
+    /// Returns true if the run records through any agent that it has started.
+    pub(crate) fn keeps_records(&self) -> bool {
+        self.started_agents().iter().any(|agent| !agent.is_unrecorded)
     }
 
     /// Returns true if every agent that was started is still running.
@@ -302,7 +318,7 @@ impl Host {
         step: Box<wire::JournalStep>,
     ) {
         let agent = self.agents().get(&self.become_user(user).cloned()).and_then(|slot| slot.get());
-        if let Some(agent) = agent.filter(|agent| agent.is_alive()) {
+        if let Some(agent) = agent.filter(|agent| agent.is_alive() && !agent.is_unrecorded) {
             agent.mark_failure_final(step).await;
         }
     }
@@ -559,6 +575,10 @@ impl Host {
             return Ok(existing);
         }
         started.started_as = user.cloned();
+        let has_ledger =
+            started.has_ledger || self.started_agents().iter().any(|it| !it.is_unrecorded);
+        started.is_unrecorded =
+            !has_ledger && shared.locking_run().is_some_and(|run| run.needs_ledger);
         let agent = Arc::new(started);
         if locking == Locking::AtOnce {
             self.join_run(shared, &agent, user).await?;
@@ -576,7 +596,7 @@ impl Host {
     ) -> Result<()> {
         let host = &self.connection.host;
         let join = || async {
-            let pending_handlers = match shared.locking_run() {
+            let pending_handlers = match shared.locking_run().filter(|_| !agent.is_unrecorded) {
                 Some(locking_run) => {
                     let lock = locking_run.acquire_lock(host, agent).await?;
                     agent.request_task_owners().await;
@@ -621,7 +641,8 @@ impl Host {
     ) -> Result<Agent, StartError> {
         let host = &self.connection.host;
         let start_agent = async {
-            let locking_run = shared.locking_run().filter(|_| locking == Locking::AtOnce);
+            let locking_run =
+                shared.locking_run().filter(|run| locking == Locking::AtOnce && !run.needs_ledger);
             let claim = locking_run.as_deref().map(|locking_run| &locking_run.claim);
             let started =
                 self.start_process(&self.launcher(shared, transport), user, claim).await?;

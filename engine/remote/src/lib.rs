@@ -451,6 +451,11 @@ impl Remotes {
             .flat_map(|host| host.users().into_iter().map(|user| (host.connection().clone(), user)))
             .collect()
     }
+    /// Returns true if the run records through any agent that it has started on a host.
+    pub fn keeps_records(&self, host: &str) -> bool {
+        self.hosts().named(host).iter().any(|host| host.keeps_records())
+    }
+
     /// Renames a project in a user's ledger on a host, or removes it if `new_name` is `None`.
     /// Returns how many tasks it had.
     ///

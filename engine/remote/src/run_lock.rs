@@ -19,6 +19,8 @@ pub struct LockingRun {
     pub claim: RunIdentity,
     /// How long to wait for a host that another run has locked.
     pub lock_timeout: Duration,
+    /// True if it locks and records only on hosts that have a ledger already.
+    pub needs_ledger: bool,
     /// The warning callback. It is called, for example, when the run has to wait for a lock.
     pub tell: Arc<dyn Fn(Diagnostic) + Send + Sync>,
 }

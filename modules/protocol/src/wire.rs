@@ -324,6 +324,8 @@ pub struct Hello {
     pub file_system_id: String,
     /// The result of taking the lock, if the agent was started with a run identity.
     pub lock_response: Option<LockResponse>,
+    /// True if this user or root has a ledger.
+    pub has_ledger: bool,
     /// Notices for the user about the state stored on the host.
     pub notices: Vec<String>,
 }

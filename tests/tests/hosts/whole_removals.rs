@@ -93,6 +93,8 @@ fn a_service_account_stays_with_its_edited_program() {
                  - copy: {dest: /opt/agent, content: x, owner: agent}\n";
     host.engine(&APPLY, &[OTHER, tasks].concat()).expect_exit(0);
     host.sh("echo edited >>/opt/agent");
+    host.engine(&["undo", "--yes"], OTHER).expect_exit(2);
+    assert_eq!(host.sh("stat -c %U /opt/agent"), "agent");
     host.engine(&PRUNE, OTHER).expect_exit(2);
     assert_eq!(host.sh("stat -c %U /opt/agent; rm /opt/agent"), "agent");
     host.engine(&PRUNE, OTHER).expect_exit(0);

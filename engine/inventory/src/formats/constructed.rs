@@ -1,9 +1,10 @@
 //! The `constructed` and `generator` plugins, which compute inventories from templates.
 
 use crate::builder::InventoryBuilder;
-use crate::options::{FixedScope, Options};
+use crate::options::Options;
 use crate::{Inventory, Var, host_names};
 use language::diagnostic::{Diagnostic, Result};
+use language::template::FixedScope;
 use language::template::{Binding, Condition, Scope, Templates};
 use language::yaml::Node;
 use protocol::value::{Map, Value};

@@ -25,6 +25,23 @@ pub enum Binding {
     Scope(Arc<dyn Scope>),
 }
 
+/// A scope that has only these values, and finds no files.
+pub struct FixedScope(pub Arc<protocol::value::Map>);
+
+impl Scope for FixedScope {
+    fn lookup(&self, name: &str) -> Option<Binding> {
+        self.0.get(name).cloned().map(Binding::Value)
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.0.keys().map(Value::to_string).collect()
+    }
+
+    fn search_path(&self, _kind: &str) -> Vec<PathBuf> {
+        Vec::new()
+    }
+}
+
 /// The variables available to a template.
 pub trait Scope: Send + Sync {
     /// Returns the binding of `name`.

@@ -44,6 +44,8 @@ pub struct Compiler {
     pub selection: Selection,
     /// Tasks excluded by tags.
     pub left_out: Mutex<Vec<Arc<Task>>>,
+    /// The IDs of the steps on whose change one of those tasks depends.
+    pub(crate) awaited_by_left_out: Mutex<std::collections::HashSet<u32>>,
     /// `private_role_vars`: true if the variables of a role are hidden from the play unless the
     /// role is called as `public`.
     pub private_roles: Option<bool>,
@@ -87,6 +89,7 @@ impl Compiler {
             tag_survey: Mutex::new(has_explicit_tags.then(TagSurvey::default)),
             selection,
             left_out: Mutex::default(),
+            awaited_by_left_out: Mutex::default(),
             private_roles: None,
             facts_modules: Vec::new(),
             next_id: AtomicU32::new(1),

@@ -321,7 +321,8 @@ impl AdHoc {
             self.build_task(&module, &self.args(&config)),
             true,
         )?;
-        session.use_ansible_behaviour(false);
+        session.use_ansible_behaviour();
+        session.disable_ledger();
         if self.flush_cache {
             session.flush_cache();
         }

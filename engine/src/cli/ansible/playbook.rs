@@ -109,9 +109,12 @@ impl Options {
             session.select_all_tags_by_default();
         }
         let config = Config::read();
-        let keeps_ledger = self.may_change_hosts()
-            && config.flag("ENGINE_KEEP_LEDGER", "engine", "keep_ledger") == Some(true);
-        session.use_ansible_behaviour(keeps_ledger);
+        session.use_ansible_behaviour();
+        if !self.may_change_hosts() {
+            session.disable_ledger();
+        } else if config.flag("ENGINE_KEEP_LEDGER", "engine", "keep_ledger") != Some(true) {
+            session.record_only_with_ledger();
+        }
         if self.step {
             session.enable_step_prompts();
         }
@@ -163,7 +166,7 @@ impl Options {
         run.enable_host_locking();
         let outcome = runtime()?.block_on(async {
             let outcome = run_until_signal(&run, &session.playbooks).await;
-            if keeps_ledger {
+            if self.may_change_hosts() {
                 run.reconcile_ledgers().await;
                 run.record_run_end(outcome.is_ok() && run.completed_all_work()).await;
             }

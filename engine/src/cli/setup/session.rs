@@ -340,15 +340,17 @@ impl Session {
         self.run_options.project = None;
     }
 
+    /// Makes only the hosts that have a ledger already lock and record the run.
+    pub(crate) fn record_only_with_ledger(&mut self) {
+        self.run_options.needs_ledger = true;
+    }
+
     /// Switches to Ansible's behaviour: hosts run tasks in lockstep, check mode does not simulate
     /// the changes of earlier tasks, and prompted values are not redacted (`covers`).
-    /// Hosts keep no ledger unless `keeps_ledger` is true.
-    pub(crate) fn use_ansible_behaviour(&mut self, keeps_ledger: bool) {
+    pub(crate) fn use_ansible_behaviour(&mut self) {
         self.run_options.has_task_barriers = true;
         self.run_options.uses_ansible_behaviour = true;
-        if !keeps_ledger {
-            self.disable_ledger();
-        }
+
         // In Ansible, a prompted value is an ordinary variable.
         self.run_options.prompts.covers = false;
     }

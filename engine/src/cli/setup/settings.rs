@@ -107,6 +107,7 @@ pub(super) fn resolve_run_options(
         has_task_barriers: false,
         uses_ansible_behaviour: false,
         records_pending_handlers: true,
+        needs_ledger: false,
         project: None,
         targets: Vec::new(),
         prune: None,

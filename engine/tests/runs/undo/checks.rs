@@ -82,3 +82,12 @@ fn a_stored_condition_cannot_run_a_lookup() {
     assert!(project.run(3, UNDO).contains("not allowed"));
     assert!(!project.path("marker").exists());
 }
+
+#[test]
+fn a_check_with_a_value_from_the_environment_is_not_stored() {
+    let project = project();
+    let check = r#"{stat: {path: "/{{ lookup('env', 'PROBE') }}"}, retries: 1}"#;
+    write_playbook(&project, "serial: 1", &[&conf_task("new"), check]);
+    project.run_with(0, APPLY, &[("PROBE", "walnut-heron")]);
+    assert!(project.state_contains("unrepeatable") && !project.state_contains("walnut-heron"));
+}

@@ -109,3 +109,18 @@ fn a_change_that_changed_when_denies_leaves_no_record() {
     apply(&project, 0, "release=one");
     assert!(!project.path("a/log").exists());
 }
+
+#[test]
+fn dependents_that_tags_leave_out_stay_pending_until_a_whole_apply() {
+    let selected = "{shell: 'echo ran >>{{ root }}/selected', when: table is changed}";
+    let project = site("", &[WRITE, selected, &COMPILE.replace("when:", "tags: late, when:")]);
+    for _ in 0..2 {
+        project.run(0, &format!("{APPLY} -e release=one --skip-tags late"));
+    }
+    assert_eq!(project.lines("a/selected"), ["ran"]);
+    project.run(2, "drift -i hosts");
+    for _ in 0..2 {
+        apply(&project, 0, "release=one");
+        assert_eq!(project.lines("a/log"), ["ran"]);
+    }
+}

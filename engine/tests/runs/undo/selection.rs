@@ -1,6 +1,7 @@
 //! Which runs an undo reverts.
 
 use super::{APPLY, HOSTS, UNDO, apply_conf, conf_contents, conf_task, project, write_playbook};
+use crate::support::launcher;
 
 #[test]
 fn failed_attempts_are_undone_back_to_the_last_success() {
@@ -182,4 +183,32 @@ fn another_controller_must_name_the_run() {
     assert_eq!(conf_contents(&project), ["two"; 2]);
     undo(0, &ids[1]);
     assert_eq!(conf_contents(&project), ["one"; 2]);
+}
+
+#[test]
+fn the_id_of_another_projects_run_is_refused() {
+    let project = project();
+    apply_conf(&project, "one", &[]);
+    write_playbook(&project, "", &["{copy: {dest: '{{ root }}/other', content: x}}"]);
+    let output = project.run(0, &format!("{APPLY} --project other"));
+    let id = output.lines().find_map(|line| line.strip_prefix("Run ")).unwrap();
+    assert!(project.run(1, &format!("{UNDO} --run {id}")).contains("applied `other`"));
+}
+
+#[test]
+fn ansible_playbook_is_recorded_on_a_host_with_a_ledger() {
+    let project = project();
+    let link = |content: &str| {
+        write_playbook(&project, "", &[&conf_task(content)]);
+        let command = launcher::engine_as(&project.path("ansible-playbook"));
+        let mut command =
+            launcher::isolate(command, project.path(""), project.path(""), project.path(".state"));
+        launcher::run(command.args(["-i", "hosts", "site.yaml"]), 0);
+    };
+    link("unrecorded");
+    assert!(!project.state_contains("site.yaml") && !project.state_contains("by hand"));
+    apply_conf(&project, "good", &[]);
+    link("bad");
+    project.run(0, UNDO);
+    assert_eq!(conf_contents(&project), ["good"; 2]);
 }

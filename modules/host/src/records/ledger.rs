@@ -15,7 +15,8 @@ pub(crate) mod adoption;
 mod compare;
 mod conflicts;
 mod creations;
-pub(crate) mod drift;
+pub(crate) mod dependencies;
+mod drift;
 mod drift_check;
 mod encoding;
 pub(crate) mod environment_values;
@@ -97,7 +98,7 @@ pub use scope::RunScope;
 pub use secret_names::TaskSecrets;
 pub use skipped::{Skip, SkipSubject, SkippedTask, SkippedTasks};
 pub use source::{InventoryId, Stage, TaskSource};
-pub use storage::{rename_project, task_owners};
+pub use storage::{exists, rename_project, task_owners};
 pub use summary::{DeploymentSummary, PartSummary};
 pub use tracker::{Declaration, TrackedTask, tracked_task};
 

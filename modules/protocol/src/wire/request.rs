@@ -447,6 +447,15 @@ impl Request {
         self.is_live() && matches!(self.permission, Permission::ReadOnly)
     }
 
+    /// Removes everything that would make the host write to its records.
+    pub fn remove_records(&mut self) {
+        self.recording = Recording {
+            task_id: std::mem::take(&mut self.recording.task_id),
+            ..Recording::default()
+        };
+        (self.notifications, self.step, self.attempt) = (Notifications::default(), None, None);
+    }
+
     /// Returns true if the ledger handles the request, rather than a module.
     pub fn is_for_ledger(&self) -> bool {
         matches!(self.operation, Operation::QueryLedger(_))

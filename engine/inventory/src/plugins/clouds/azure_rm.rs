@@ -6,11 +6,12 @@
 //! and related pages for the API.
 
 use crate::formats::constructed::PluginQuirks;
-use crate::options::{FixedScope, Options};
+use crate::options::Options;
 use crate::plugins::{
     CacheKeyInputs, DiscoveredInventory, FoundHost, Plugin, Unsupported, get_path,
 };
 use language::diagnostic::Result;
+use language::template::FixedScope;
 use language::template::Scope;
 use language::yaml::Node;
 use protocol::value::{Map, Value};

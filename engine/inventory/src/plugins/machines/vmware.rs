@@ -391,7 +391,7 @@ fn host_name(
         _ => Vec::new(),
     };
     let scope: std::sync::Arc<dyn language::template::Scope> =
-        std::sync::Arc::new(crate::options::FixedScope(std::sync::Arc::new(facts.clone())));
+        std::sync::Arc::new(language::template::FixedScope(std::sync::Arc::new(facts.clone())));
     let mut last_error = None;
     for expression in configured.iter().chain(&defaults) {
         match options.evaluate_expression(expression, &scope) {

@@ -93,7 +93,7 @@ impl TaskContext<'_> {
     pub(crate) fn dependents(&self) -> Option<Arc<Dependents>> {
         let variable =
             self.task.register.as_ref().filter(|_| self.run.options.records_pending_handlers)?;
-        self.batch.dependents_of(self.host, self.task_info.id, variable)
+        self.batch.dependents_of(self.run, self.host, self.task_info.id, variable)
     }
 
     pub(crate) fn to_pending(&self, handler: String, run: String) -> PendingHandler {

@@ -8,6 +8,7 @@ use crate::apply::run::records::wave_checks::{FoundCheck, is_repeatable};
 use crate::apply::run::secret_arguments::has_secret_key;
 use crate::graph::dependents::words;
 use crate::vars::HostScope;
+use host::ledger::EnvironmentValues;
 use host::ledger::undo::{CheckAction, CheckQuery, PlainValues, WaveCheck};
 use language::locks::lock;
 use language::template::Binding;
@@ -105,7 +106,7 @@ fn note(ctx: &TaskContext<'_>, scope: &HostScope, action: Option<CheckAction>) {
         let variables = variables_of(ctx, scope, &action)?;
         Some(WaveCheck { name: name.clone(), action, variables })
     });
-    let found = match check.filter(is_repeatable) {
+    let found = match check.filter(|it| is_repeatable(it) && !has_environment_value(it)) {
         Some(check) => FoundCheck::Repeatable(Box::new(check)),
         None => FoundCheck::Unrepeatable(name),
     };
@@ -194,4 +195,16 @@ fn remove_unread_secrets(json: &mut Json, named: &HashSet<&str>) {
         Json::Array(items) => items.iter_mut().for_each(|item| remove_unread_secrets(item, named)),
         _ => {}
     }
+}
+
+/// Returns true if a check has a value from the controller's environment, which is how CI passes secrets.
+fn has_environment_value(check: &WaveCheck) -> bool {
+    let args = match &check.action {
+        CheckAction::Query(query) => Some(&query.args),
+        _ => None,
+    };
+    let values =
+        args.into_iter().flatten().chain(&check.variables).map(|(_, json)| Value::from_json(json));
+    let all = Map::from_iter([("values".into(), Value::list(values))]);
+    !EnvironmentValues::find(language::environment::read_variables(), &all, &[]).is_empty()
 }

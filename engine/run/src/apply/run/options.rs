@@ -77,6 +77,8 @@ pub struct RunOptions {
     pub uses_ansible_behaviour: bool,
     /// If true, hosts record handlers that were notified but have not run.
     pub records_pending_handlers: bool,
+    /// True if only the hosts that have a ledger already record the run.
+    pub needs_ledger: bool,
     /// The project under which hosts record declared resources. Without one, they record nothing.
     pub project: Option<String>,
     /// `--target`: the hosts and resources that the run is limited to. Empty means no limit.

@@ -41,6 +41,10 @@ pub(super) async fn before_registering(
     let Some(dependents) = ctx.dependents() else { return };
     let leftovers = own_leftovers(ctx, &dependents.name).await;
     if outcome.changed == Changed::No {
+        // Otherwise, every run with the same tags would repeat the selected dependents.
+        if dependents.are_partly_selected {
+            return;
+        }
         // An include may run the task several times, and any of them may have left the record.
         let is_inherited =
             !leftovers.is_empty() || batch.inherited_change(host, &dependents.name) == Some(true);

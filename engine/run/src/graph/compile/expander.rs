@@ -31,9 +31,29 @@ pub(super) struct PlayExpander<'a> {
     in_handler_block: bool,
     /// The number of steps produced by each source line.
     steps_per_line: HashMap<String, usize>,
+    /// For each variable that an unselected task registers, the number of steps before the last such task.
+    left_out_registers: HashMap<String, usize>,
 }
 
 impl<'a> PlayExpander<'a> {
+    /// Records the selected steps on whose change an unselected task depends.
+    fn note_left_out_dependent(&mut self, task: &Task, context: &Context) {
+        let is_usual = !context.tags.iter().any(|tag| tag == "never");
+        for variable in
+            crate::graph::dependents::awaited_changes(task, context).iter().filter(|_| is_usual)
+        {
+            let start = self.left_out_registers.get(variable).copied().unwrap_or(0);
+            let registers = |step: &&Arc<Step>| {
+                step.task().is_some_and(|it| it.register.as_ref() == Some(variable))
+            };
+            let source = self.out.steps.iter().skip(start).rfind(registers);
+            language::locks::lock(&self.compiler.awaited_by_left_out)
+                .extend(source.map(|step| step.id));
+        }
+        self.left_out_registers
+            .extend(task.register.clone().map(|name| (name, self.out.steps.len())));
+    }
+
     pub(super) fn new(
         compiler: &'a Compiler,
         fleet: &'a Arc<Fleet>,
@@ -41,6 +61,7 @@ impl<'a> PlayExpander<'a> {
         depth: usize,
     ) -> PlayExpander<'a> {
         PlayExpander {
+            left_out_registers: HashMap::new(),
             compiler,
             fleet,
             play,
@@ -338,6 +359,7 @@ impl<'a> PlayExpander<'a> {
         // Handlers run regardless of their tags, and so do the tasks that they import.
         if filter_by_tags && !context.handler && !self.compiler.selection.selects(&context.tags) {
             language::locks::lock(&self.compiler.left_out).push(task.clone());
+            self.note_left_out_dependent(task, &context);
             if context.tags.iter().any(|tag| tag == "never") {
                 let own_tag = context.tags.iter().rfind(|tag| *tag != "never");
                 offline::record_unselected(&task.place, own_tag.map_or("never", |tag| tag));

@@ -81,6 +81,11 @@ impl EnvironmentValues {
         EnvironmentValues(found)
     }
 
+    /// Returns true if none occurs.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(super) fn has_credential(&self) -> bool {
         self.0.iter().any(|(name, _)| is_credential_variable(name))
     }

@@ -40,9 +40,6 @@ pub struct Orphan {
     /// True if a task may still declare it, so that it waits for `engine project settle`.
     #[serde(default)]
     pub is_undecided: bool,
-    /// For an account, the orphaned files that need it.
-    #[serde(default)]
-    pub(super) owned_files: Vec<std::path::PathBuf>,
     /// The tree that it has left, if any.
     #[serde(default)]
     pub tree: Option<Tree>,

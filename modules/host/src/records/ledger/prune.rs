@@ -24,8 +24,7 @@ use protocol::kind::{Kind, Mechanism};
 use protocol::ledger::Run;
 use protocol::model::resource::ResourceId;
 use std::collections::{HashMap, HashSet};
-use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// A claim of a task that the run did not declare.
 struct FormerClaim<'a> {
@@ -106,7 +105,7 @@ impl Ledger {
             .filter_map(|(id, claims)| search.describe_orphan(host, modules, id, claims))
             .collect();
         let unread_files = service_removal::decide(host, (self, deployment), &mut orphans);
-        super::references::keep_referenced(
+        super::references::keep_needed(
             host,
             deployment,
             &report.scope,
@@ -148,30 +147,10 @@ impl Ledger {
             orphan.is_companion |= is_of_leaver;
             !is_of_leaver || orphan.retention.is_none()
         });
-        add_files_of_users(host, &mut orphans);
+
         super::trees::describe(modules, &mut orphans, declarations);
         orphans.sort_by_cached_key(Orphan::removal_order);
         orphans
-    }
-}
-
-/// Lists, for each account of a service, the orphaned files that it owns. It stays as long as they do.
-fn add_files_of_users(host: &mut Host, orphans: &mut [Orphan]) {
-    let files = orphans.iter().filter(|it| {
-        it.entry.kind() == Kind::File && !it.is_companion && it.entry.account.is_none()
-    });
-    let files: Vec<PathBuf> = files.filter_map(|orphan| orphan.id.path()).collect();
-    for orphan in orphans.iter_mut().filter(|it| it.retention.is_none()) {
-        let Some(Ok(Some(user))) = orphan.user().map(|name| host.accounts().user(name)) else {
-            continue;
-        };
-        // A person's access must end, whatever files remain.
-        if ["/nologin", "/false"].iter().any(|shell| user.entry.shell.ends_with(shell)) {
-            let is_owned = |path: &&PathBuf| {
-                path.symlink_metadata().is_ok_and(|it| it.uid() == user.entry.uid)
-            };
-            orphan.owned_files = files.iter().filter(is_owned).cloned().collect();
-        }
     }
 }
 
@@ -280,7 +259,7 @@ impl OrphanSearch<'_> {
             is_companion,
             is_incidental: claims.iter().all(|claim| claim.is_incidental),
             tree: None,
-            owned_files: Vec::new(),
+
             is_created: entry.origin == Origin::Created && entry.kind != EDIT_KIND,
             id: id.clone(),
             entry: entry.clone(),

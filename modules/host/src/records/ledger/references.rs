@@ -1,25 +1,29 @@
-//! Keeps the orphans that a kept file refers to, such as the certificate of a site whose
-//! configuration was edited. Its service would no longer start without them.
+//! Keeps the orphans that something kept needs, such as the certificate of a site whose configuration
+//! was edited, the account of a program, or the SSH rule of a firewall.
 
 use super::compare;
+use super::dependencies::{service_account_of, with_dependencies};
 use super::model::{Deployment, RemovalPolicy};
 use super::named_paths::PathScanner;
 use super::orphan::{Orphan, Retention};
+use super::removal_check::check_orphan;
 use super::scope::RunScope;
+use super::service_removal::ssh_rules_of;
 use crate::Host;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
+use crate::state_files::chains::StartedNodes;
 use protocol::kind::Kind;
 use protocol::listing::{ListingBuilder, ListingEntry, ListingEntryKind};
 use protocol::model::resource::ResourceId;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 /// A larger file is not a configuration file.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// Gives a retention to each orphan that is named by a declared file or part, or by a kept orphan
-/// other than the `unread_files`.
-pub(super) fn keep_referenced(
+/// Gives a retention to each orphan that a declared file or part names, or that a kept orphan needs.
+/// The `unread_files` need nothing.
+pub(super) fn keep_needed(
     host: &mut Host,
     deployment: &Deployment,
     scope: &RunScope,
@@ -33,10 +37,7 @@ pub(super) fn keep_referenced(
     let scanner = PathScanner::new(removable.flat_map(|(index, orphan)| {
         [(orphan.change_name.as_str(), index), (orphan.id.name.as_str(), index)]
     }));
-    if scanner.is_empty() {
-        return;
-    }
-    for task in deployment.declared_tasks() {
+    for task in deployment.declared_tasks().filter(|_| !scanner.is_empty()) {
         let retention =
             Retention::temporary(format!("a file of the task `{}` refers to it", task.name));
         let mut keep_named = |path: &Path, text: &str| {
@@ -58,22 +59,57 @@ pub(super) fn keep_referenced(
         }
         read_declared(host, scope, files.into_iter(), keep_named);
     }
-    // A file that is kept because of a reference keeps the paths that it names in turn.
-    let mut unread: Vec<usize> =
-        (0..orphans.len()).filter(|at| !unread_files.contains(&orphans[*at].id)).collect();
-    while let Some(index) = unread.pop() {
-        let orphan = &orphans[index];
-        let Some((path, text)) = orphan.id.path().zip(kept_text(host, orphan)) else { continue };
+    let removable_users: HashMap<String, usize> = (0..orphans.len())
+        .filter(|index| orphans[*index].retention.is_none())
+        .filter_map(|index| Some((orphans[index].user()?.to_owned(), index)))
+        .collect();
+    let account_of = |host: &mut Host, orphan: &Orphan| {
+        let path = orphan.id.path().filter(|_| {
+            !removable_users.is_empty()
+                && orphan.entry.kind() == Kind::File
+                && orphan.entry.account.is_none()
+        })?;
+        removable_users.get(&service_account_of(host, &path)?).copied()
+    };
+    // A root has no reason here, because its own removal reports why it is kept.
+    let mut roots = Vec::new();
+    for (index, orphan) in
+        orphans.iter().enumerate().filter(|(_, it)| !unread_files.contains(&it.id))
+    {
+        let is_kept = orphan.retention.is_some()
+            || !scanner.is_empty() && is_edited_text(host, orphan)
+            || account_of(host, orphan).is_some() && is_kept_file(host, orphan);
+        roots.extend(is_kept.then_some((index, None)));
+    }
+    let kept = with_dependencies(roots, |index, inherited: &Option<Retention>| {
+        let orphan = &orphans[*index];
         // Once that file is settled, the ledger forgets it, and the next prune could not tell.
-        let is_permanent = orphan.retention.as_ref().is_some_and(|kept| kept.is_permanent);
-        let reason = format!("{} is kept and refers to it", orphan.label);
-        for other in scanner.named_in(&text, &path) {
-            if orphans[other].retention.is_none() {
-                orphans[other].retention =
-                    Some(Retention { is_permanent, ..Retention::temporary(&reason) });
-                unread.push(other);
-            }
-        }
+        let is_permanent =
+            inherited.as_ref().or(orphan.retention.as_ref()).is_some_and(|it| it.is_permanent);
+        let reason = |text: String| Some(Retention { is_permanent, ..Retention::temporary(text) });
+        let text = orphan
+            .id
+            .path()
+            .filter(|_| !scanner.is_empty() && is_small_text(orphan))
+            .and_then(|path| Some((read_text(host, &path)?, path)));
+        let named = text.iter().flat_map(|(text, path)| scanner.named_in(text, path));
+        let mut needs: Vec<_> = named
+            .map(|other| (other, reason(format!("{} is kept and refers to it", orphan.label))))
+            .collect();
+        let temporary = |text: String| Some(Retention::temporary(text));
+        needs.extend(
+            account_of(host, orphan)
+                .map(|user| (user, temporary(format!("it owns {}, which is kept", orphan.label)))),
+        );
+        let rules = ssh_rules_of(orphan, orphans).into_iter();
+        needs.extend(rules.map(|rule| {
+            (rule, temporary("the firewall stays enabled, and SSH needs this rule".into()))
+        }));
+        needs
+    });
+    for (index, reason) in kept {
+        let retention = &mut orphans[index].retention;
+        *retention = retention.take().or(reason);
     }
 }
 
@@ -125,24 +161,33 @@ fn read_text(host: &mut Host, path: &Path) -> Option<String> {
     Some(String::from_utf8_lossy(&host.files().read_if_exists(&resolved).ok()??).into_owned())
 }
 
-/// Returns the text of a file that the project wrote and that prune keeps. The removal of a file
-/// that cannot be read reports that itself.
-fn kept_text(host: &mut Host, orphan: &Orphan) -> Option<String> {
-    let entry = &orphan.entry;
-    let path = orphan
-        .id
-        .path()
-        .filter(|_| entry.kind() == Kind::File && entry.removal == RemovalPolicy::IfUnchanged)?;
-    if std::fs::metadata(&path).ok()?.len() > MAX_FILE_BYTES {
-        return None;
-    }
-    let found = compare::stat(host, &path).ok()??;
-    let mut contents = entry.content.iter().chain(&entry.restored_contents);
-    if orphan.retention.is_none()
-        && contents
-            .any(|content| compare::has_content(host, &path, &found, content).unwrap_or(false))
-    {
-        return None;
-    }
-    read_text(host, &path)
+/// Returns true for a file that the project wrote, and that may be a configuration file.
+fn is_small_text(orphan: &Orphan) -> bool {
+    let is_written =
+        orphan.entry.kind() == Kind::File && orphan.entry.removal == RemovalPolicy::IfUnchanged;
+    let size = || Some(std::fs::metadata(orphan.id.path()?).ok()?.len());
+    is_written && size().is_some_and(|size| size <= MAX_FILE_BYTES)
+}
+
+fn is_edited_text(host: &mut Host, orphan: &Orphan) -> bool {
+    is_small_text(orphan) && is_edited(host, orphan)
+}
+
+/// The removal of a file that cannot be read reports that itself.
+fn is_edited(host: &mut Host, orphan: &Orphan) -> bool {
+    let Some(path) = orphan.id.path() else { return false };
+    let Ok(Some(found)) = compare::stat(host, &path) else { return false };
+    let mut contents = orphan.entry.content.iter().chain(&orphan.entry.restored_contents);
+    !contents.any(|content| compare::has_content(host, &path, &found, content).unwrap_or(false))
+}
+
+/// Returns true if the removal of a file will find a reason to keep it.
+fn is_kept_file(host: &mut Host, orphan: &Orphan) -> bool {
+    let has_objection = |host: &mut Host| {
+        StartedNodes::read()
+            .and_then(|nodes| check_orphan(host, orphan, false, &nodes))
+            .is_ok_and(|it| it.is_some())
+    };
+    orphan.entry.removal == RemovalPolicy::IfUnchanged && is_edited(host, orphan)
+        || has_objection(host)
 }

@@ -111,14 +111,6 @@ pub(super) fn prepare(
 
 /// Prepares to remove a user, unless the account was modified or has joined another group.
 fn prepare_user(host: &mut Host, orphan: &Orphan) -> Result<RemovalStep, ModuleError> {
-    for path in &orphan.owned_files {
-        if compare::stat(host, path)?.is_some() {
-            return Ok(RemovalStep::Keep(Retention::temporary(format!(
-                "it owns {}, which is kept",
-                path.display()
-            ))));
-        }
-    }
     let current = compare::user_profile(host, &orphan.change_name)?;
     if orphan.entry.profile.as_ref().zip(current).is_some_and(|(old, current)| {
         old.fields != current.fields || !current.groups.is_subset(&old.groups)

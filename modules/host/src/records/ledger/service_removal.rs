@@ -34,6 +34,9 @@ const NETWORK_PREFIXES: [&str; 9] = [
 /// The units whose names differ from those of the modules that need them.
 const SERVERS_OF_MODULES: [(&str, &str); 4] =
     [("containerd", "docker"), ("crond", "cron"), ("mariadb", "mysql"), ("mysqld", "mysql")];
+/// The services whose directory below `/etc` has another name than they have.
+const OTHER_DIRECTORIES: [(&str, &str); 3] =
+    [("mariadb", "mysql"), ("named", "bind"), ("bind9", "bind")];
 
 /// A systemd unit, with what provides it.
 struct Service {
@@ -78,8 +81,12 @@ impl Service {
 
 /// Returns true if a package's or unit's name starts with the word `directory`.
 fn is_named_after(name: &str, directory: &str) -> bool {
-    name.strip_prefix(directory)
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-', '@']))
+    let starts_with = |word: &str| {
+        name.strip_prefix(word)
+            .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-', '@']))
+    };
+    starts_with(directory)
+        || OTHER_DIRECTORIES.iter().any(|(word, other)| *other == directory && starts_with(word))
 }
 
 /// Returns `nginx` for `/etc/nginx/conf.d/shop.conf`, `/etc/nginx.conf` or `/etc/default/nginx`.
@@ -283,22 +290,36 @@ fn unit_orphan(id: ResourceId, service: &Service, package: &Orphan) -> Orphan {
 pub(super) const NOT_STARTED_REASON: &str =
     "this project has neither installed it nor started it first";
 
-/// Disables ufw if it leaves with its package. Otherwise, an enabled ufw keeps its rules for SSH.
+/// Returns true for the state of ufw, as opposed to its policies and rules.
+fn is_state(orphan: &Orphan) -> bool {
+    orphan.entry.kind() == Kind::Ufw && orphan.entry.name == UFW
+}
+
+fn is_rule(kind: Kind) -> bool {
+    matches!(kind, Kind::UfwRule | Kind::Port)
+}
+
+/// Disables ufw if it leaves with its package.
 fn decide_firewall(declared: &Declared<'_>, orphans: &mut [Orphan]) {
-    let is_state = |orphan: &Orphan| orphan.entry.kind() == Kind::Ufw && orphan.entry.name == UFW;
     if !orphans.iter().any(is_state) {
         return;
     }
-    let is_rule = |kind: Kind| matches!(kind, Kind::UfwRule | Kind::Port);
+
     let is_still_used = declared.ids.iter().any(|id| is_rule(id.kind()) || id.kind() == Kind::Ufw);
     if declared.dropped_packages.contains(UFW) && !is_still_used {
         for setting in orphans.iter_mut().filter(|it| it.entry.kind() == Kind::Ufw) {
             // The policies have no effect once it is disabled.
             setting.retention = (!is_state(setting)).then(|| Retention::permanent(""));
         }
-        return;
     }
-    let settings = std::fs::read_to_string(UFW_SETTINGS).unwrap_or_default();
+}
+
+/// Returns the indices of the rules that SSH needs, if `kept` is an enabled firewall.
+pub(super) fn ssh_rules_of(kept: &Orphan, orphans: &[Orphan]) -> Vec<usize> {
+    let settings = || std::fs::read_to_string(UFW_SETTINGS).unwrap_or_default();
+    if !is_state(kept) || !settings().lines().any(|line| line.trim() == "ENABLED=yes") {
+        return Vec::new();
+    }
     let port = rollback::ssh_port().to_string();
     let admits_ssh = |rule: &str| {
         let mut words = rule.split([' ', '/', ',']);
@@ -309,13 +330,6 @@ fn decide_firewall(declared: &Declared<'_>, orphans: &mut [Orphan]) {
             && (names_no_port
                 || words.any(|word| [port.as_str(), "ssh", "OpenSSH"].contains(&word)))
     };
-    if settings.lines().any(|line| line.trim() == "ENABLED=yes") {
-        for rule in
-            orphans.iter_mut().filter(|it| is_rule(it.entry.kind()) && admits_ssh(&it.entry.name))
-        {
-            rule.retention.get_or_insert(Retention::temporary(
-                "the firewall stays enabled, and SSH needs this rule",
-            ));
-        }
-    }
+    let is_needed = |rule: &Orphan| is_rule(rule.entry.kind()) && admits_ssh(&rule.entry.name);
+    (0..orphans.len()).filter(|index| is_needed(&orphans[*index])).collect()
 }

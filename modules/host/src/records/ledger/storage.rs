@@ -145,6 +145,12 @@ pub(crate) fn record_interrupted_run(run: Run, declarations: &[Declaration]) -> 
     update_folded(|ledger| ledger.record_run(&mut host, &ended)).map(drop)
 }
 
+/// Returns true if this user has a ledger, or root has one and this user has chosen no other state directory.
+pub fn exists() -> bool {
+    store::state_file_path(FILE_NAME).is_some_and(|file| file.exists())
+        || std::env::var_os("XDG_STATE_HOME").is_none() && store::root_may_have(FILE_NAME)
+}
+
 /// Returns the response to `FindTaskOwners`.
 pub fn task_owners() -> FromAgent {
     // An unreadable ledger has no names to take over.

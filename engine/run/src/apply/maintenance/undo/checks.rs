@@ -12,34 +12,16 @@ use host::ledger::undo::{CheckAction, CheckQuery, WaveCheck};
 use language::diagnostic::{Diagnostic, Result};
 use language::locks::read;
 use language::source::SourceLocation;
-use language::template::{Binding, Condition, Scope};
+use language::template::{Condition, FixedScope, Scope};
 use language::yaml::{Data, Node};
 use plan::event::{Event, Status, TaskResult};
 use protocol::value::{Map, Value};
 use protocol::wire::{Mode, Permission, Request};
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 const INTERRUPT_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const CONTROLLER_NAMES: [&str; 2] = ["localhost", "127.0.0.1"];
-
-/// The variables of a check. Its conditions come from a host, so they must not reach lookups.
-struct CheckScope(Map);
-
-impl Scope for CheckScope {
-    fn lookup(&self, name: &str) -> Option<Binding> {
-        self.0.get(name).cloned().map(Binding::Value)
-    }
-
-    fn names(&self) -> Vec<String> {
-        self.0.keys().map(Value::to_string).collect()
-    }
-
-    fn search_path(&self, _kind: &str) -> Vec<PathBuf> {
-        Vec::new()
-    }
-}
 
 /// Waits, unless the run is interrupted.
 pub(super) async fn wait(run: &Run, duration: Duration) {
@@ -53,14 +35,14 @@ fn failure(message: String) -> Box<Diagnostic> {
     Box::new(Diagnostic::input(message))
 }
 
-/// Returns the first condition that is false.
+/// Returns the first condition that is false. The conditions come from a host, so they must not reach lookups.
 fn first_false<'c>(
     run: &Run,
     conditions: &'c [String],
     variables: &Map,
 ) -> Result<Option<&'c str>> {
     let place = SourceLocation::synthetic("undo data");
-    let scope: Arc<dyn Scope> = Arc::new(CheckScope(variables.clone()));
+    let scope: Arc<dyn Scope> = Arc::new(FixedScope(Arc::new(variables.clone())));
     for text in conditions {
         let references = run.templates.variables_read(text, &place, true)?;
         if references.read.iter().any(|(name, ..)| OUTSIDE_NAMES.contains(&name.as_str())) {

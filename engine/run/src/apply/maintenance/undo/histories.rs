@@ -193,6 +193,15 @@ impl HostHistory {
             .find(|run| projects.insert(&run.project) && !run.is_undo && !run.is_destroy)
     }
 
+    /// Returns the run with this ID, if it belongs to another project or inventory.
+    pub(super) fn foreign_run(&self, id: &str) -> Option<&Generation> {
+        let found = self
+            .generations
+            .iter()
+            .find(|(run, relation)| run.id == id && *relation != Relation::Own);
+        found.map(|(run, _)| run)
+    }
+
     /// Returns the names outside the inventory under which these runs have changed this machine.
     pub(super) fn stray_names<'a>(
         &'a self,

@@ -321,6 +321,20 @@ pub(super) fn select_runs(
         }
         errors
     };
+    if let UndoTarget::Apply(id) = target
+        && !runs.contains_key(id.as_str())
+        && let Some(other) = histories.iter().find_map(|it| it.foreign_run(id))
+    {
+        let error = Diagnostic::input(format!(
+            "the run {id} applied `{}` with another playbook or inventory",
+            other.project
+        ));
+        return Err(vec![
+            error
+                .note("nothing was changed")
+                .hint("pass the playbook and the inventory of that apply"),
+        ]);
+    }
     match target {
         UndoTarget::Runs(runs) => Ok(runs.clone()),
         UndoTarget::LastApply | UndoTarget::Apply(_) if !unread_hosts.is_empty() => {

@@ -15,6 +15,8 @@ pub(crate) struct Dependents {
     pub(crate) variable: String,
     /// The ID of the last one; `None` if they are only complete at the end of the play.
     last_step: Option<u32>,
+    /// True if tags leave some of them out, so that this run cannot complete them.
+    pub(crate) are_partly_selected: bool,
 }
 
 /// A change for which a host has recorded its dependents as pending.
@@ -41,6 +43,7 @@ impl Batch {
     /// Returns the tasks that depend on a change by the step that registers `variable`, if any.
     pub(crate) fn dependents_of(
         &self,
+        run: &Run,
         host: &str,
         step_id: u32,
         variable: &String,
@@ -49,13 +52,15 @@ impl Batch {
         if let Some(known) = state.by_step.get(&step_id) {
             return known.clone();
         }
-        let found = self.find_dependents(host, step_id, variable, &mut state.awaited).map(Arc::new);
+        let found =
+            self.find_dependents(run, host, step_id, variable, &mut state.awaited).map(Arc::new);
         state.by_step.insert(step_id, found.clone());
         found
     }
 
     fn find_dependents(
         &self,
+        run: &Run,
         host: &str,
         step_id: u32,
         variable: &String,
@@ -67,7 +72,11 @@ impl Batch {
             awaited.entry(step.id).or_insert_with(|| step.awaited_changes()).contains(variable)
         };
         let has_dependent_handler = lock(&self.handlers).all().any(|step| depends(step));
-        if !has_dependent_handler && !outline.awaited_changes.contains(variable) {
+        let are_partly_selected = lock(&run.compiler.awaited_by_left_out).contains(&step_id);
+        if !are_partly_selected
+            && !has_dependent_handler
+            && !outline.awaited_changes.contains(variable)
+        {
             return None;
         }
         let mut steps = outline.steps_of(host).into_iter().map(|entry| &entry.step);
@@ -83,14 +92,19 @@ impl Batch {
                 break;
             }
         }
-        if !is_replaced && has_dependent_handler {
+        if are_partly_selected || !is_replaced && has_dependent_handler {
             last = Some(None);
         }
         // A rendered name may have a value that differs after a revert.
         let label =
             task.name.as_ref().and_then(|name| name.as_str()).unwrap_or(&task.action.module);
         let name = format!("when {variable} is changed ({label})");
-        last.map(|last_step| Dependents { name, variable: variable.clone(), last_step })
+        last.map(|last_step| Dependents {
+            name,
+            variable: variable.clone(),
+            last_step,
+            are_partly_selected,
+        })
     }
 
     pub(crate) fn open_change(&self, host: &str, change: OpenChange) {
@@ -100,6 +114,11 @@ impl Batch {
     /// Returns the names under which a host has dependents pending.
     pub(crate) fn open_changes(&self, host: &str) -> Vec<String> {
         self.select_open_changes(host, |_| true)
+    }
+
+    /// Like `open_changes`, for those that stay open after a successful play.
+    pub(crate) fn partly_selected_changes(&self, host: &str) -> Vec<String> {
+        self.select_open_changes(host, |it| it.dependents.are_partly_selected)
     }
 
     /// Like `open_changes`, for those that a step depends on, and that an undo would revert.

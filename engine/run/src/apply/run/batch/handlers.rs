@@ -90,6 +90,8 @@ impl Batch {
             let mut remaining = run.progress.pending_notifications(host);
             if !is_play_finished || has_failed || run.is_stopped() {
                 remaining.extend(self.open_changes(host));
+            } else {
+                remaining.extend(self.partly_selected_changes(host));
             }
             run.remotes
                 .clear_finished_handlers(host, &self.instance.name, &remaining, resumed)

@@ -132,6 +132,7 @@ impl Run {
                 LockingRun {
                     claim: self.run_identity(project),
                     lock_timeout: self.options.lock_timeout,
+                    needs_ledger: self.options.needs_ledger,
                     tell: Arc::new(move |warning| emit_warning(&*observer, warning)),
                 }
             });
@@ -359,6 +360,9 @@ impl Run {
 
     /// Sends a host's agents what they need to record the run.
     async fn send_report(&self, host: &str, is_complete: bool) {
+        if self.options.needs_ledger && !self.remotes.keeps_records(host) {
+            return;
+        }
         let Some(mut report) = self.run_report(host) else { return };
         report.commit = self.commit.with_content();
         report.is_interrupted |= self.progress.exit_reason(host) == Some(HostExit::Stale);

@@ -17,7 +17,10 @@ impl Run {
     /// the bus has peers. If the run depends on interactive input, warns instead.
     pub(crate) async fn publish_takeover_data(self: &Arc<Self>, playbooks: &[PathBuf]) {
         let Some(bus) = self.remotes.bus().filter(|bus| {
-            self.mode.is_apply() && self.options.project.is_some() && bus.has_peers()
+            self.mode.is_apply()
+                && self.options.project.is_some()
+                && !self.options.needs_ledger
+                && bus.has_peers()
         }) else {
             return;
         };

@@ -5,6 +5,7 @@
 
 use super::model::Group;
 use super::resource::Resource;
+use crate::records::ledger::dependencies::with_dependencies;
 use crate::records::ledger::encoding::is_default;
 use crate::records::ledger::removal_check::LAST_COPY_REASON;
 use protocol::kind::Kind;
@@ -52,6 +53,9 @@ pub(super) struct Item {
     /// It is reverted only if these are.
     #[serde(skip_serializing_if = "is_default")]
     pub(super) needs: Vec<Resource>,
+    /// The new account of a service that owns this file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) account: Option<Resource>,
     /// The previous content, if that cannot be restored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) lost: Option<LostContent>,
@@ -232,6 +236,14 @@ impl<'a> Graph<'a> {
             if !(item.is_changed_since && as_left.contains(resource)) {
                 graph.roots.extend(item.objection.clone().map(|reason| (resource, reason)));
             }
+            match &item.account {
+                // A new file that was edited is not removed, although it holds no other file.
+                Some(account) if item.is_changed_since && !as_left.contains(resource) => {
+                    graph.roots.push((account, format!("it owns {}", resource.label())))
+                }
+                Some(account) => graph.hold_with(resource, account, "it owns"),
+                None => {}
+            }
             for group in &item.groups {
                 graph.groups.entry(resource).or_default().push(group);
                 graph.members.entry(group).or_default().push(resource);
@@ -288,17 +300,11 @@ impl<'a> Graph<'a> {
 
     /// Returns the roots and everything that is held with them.
     fn propagate(mut self) -> Vec<(Resource, String)> {
-        let mut pending = std::collections::VecDeque::from(self.roots);
-        let (mut held, mut seen) = (Vec::new(), HashSet::new());
-        while let Some((resource, reason)) = pending.pop_front() {
-            if !seen.insert(resource) {
-                continue;
-            }
-            held.push((resource.clone(), reason));
+        let held = with_dependencies(self.roots, |resource, _| {
             let label = resource.label();
-            for (dependent, reason) in self.dependents.remove(resource).unwrap_or_default() {
-                pending.push_back((dependent, format!("{reason} {label}")));
-            }
+            let dependents = self.dependents.remove(resource).unwrap_or_default().into_iter();
+            let mut needs: Vec<_> =
+                dependents.map(|(other, reason)| (other, format!("{reason} {label}"))).collect();
             for group in self.groups.remove(resource).unwrap_or_default() {
                 let reason = match group {
                     Group::Handler(name) => format!("it stays with {label}: both notify `{name}`"),
@@ -310,9 +316,10 @@ impl<'a> Graph<'a> {
                     }
                 };
                 let members = self.members.remove(group).unwrap_or_default();
-                pending.extend(members.into_iter().map(|member| (member, reason.clone())));
+                needs.extend(members.into_iter().map(|member| (member, reason.clone())));
             }
-        }
-        held
+            needs
+        });
+        held.into_iter().map(|(resource, reason)| (resource.clone(), reason)).collect()
     }
 }

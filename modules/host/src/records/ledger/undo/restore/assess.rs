@@ -2,6 +2,7 @@
 
 use super::{Obstacle, Restorer, reused_trees};
 use crate::records::ledger::access::is_grant_list;
+use crate::records::ledger::dependencies::{is_no_login_shell, service_account_of};
 use crate::records::ledger::encoding::to_path;
 use crate::records::ledger::model::Ledger;
 use crate::records::ledger::named_paths::PathScanner;
@@ -151,8 +152,7 @@ fn may_regain_login(user: &str, current: &State, wanted: &Fields) -> bool {
         || ["expires", CONTENT_FIELD].iter().any(differs)
         || differs(&"group") && field(wanted, "group") != user
         || differs(&"locked") && field(current, "locked") == "true"
-        || differs(&"shell")
-            && ["/nologin", "/false"].iter().any(|it| field(current, "shell").ends_with(it))
+        || differs(&"shell") && is_no_login_shell(field(current, "shell"))
 }
 
 /// Returns true if a file's `previous` content has a key or a sudo rule that the file now lacks.
@@ -264,6 +264,13 @@ impl<'a> Assessor<'a, '_> {
             item.groups.clear();
         }
         self.examine_text(&path, &current, item);
+        if has_kind(&current, Kind::File) && !self.new_homes.is_empty() {
+            let owner = service_account_of(self.restorer.host, &path)
+                .map(|name| Resource::new(Kind::User, name));
+            item.account = owner.filter(|user| {
+                self.new_homes.iter().any(|(home, new)| *new == user && !path.starts_with(home))
+            });
+        }
         item.references.extend(self.link_target(&path, &current));
         item.previous_target = self.link_target(&path, wanted).filter(|_| !changes.was_dangling);
         let previous_target = item.previous_target.as_ref().and_then(|target| target.id.path());
