@@ -12,6 +12,10 @@ const START: &str = "- service: {name: shop, state: started}\n";
 const SHOP_FILES: &str = r"mkdir -p etc/shop lib/systemd/system; echo default >etc/shop/shop.conf
     printf '[Service]\nExecStart=/bin/sleep infinity\n' >lib/systemd/system/shop.service
     printf '#!/bin/sh\nsystemctl start shop\n' >DEBIAN/postinst; chmod +x DEBIAN/postinst";
+/// The same service, with an init script instead of a unit.
+const SCRIPT_FILES: &str = r"mkdir -p etc/shop etc/init.d; echo default >etc/shop/shop.conf
+    printf '#!/bin/sh\n### BEGIN INIT INFO\n# Provides: shop\n# Default-Start: 2\n# Default-Stop: 0\n### END INIT INFO\n' >etc/init.d/shop
+    printf '#!/bin/sh\nsystemctl daemon-reload; systemctl start shop\n' >DEBIAN/postinst; chmod +x DEBIAN/postinst etc/init.d/shop";
 /// Takes the files of the installed ufw, and makes dpkg forget it.
 const UFW_FILES: &str =
     "dpkg -L ufw | grep -vx /lib | tar --no-recursion -cf - -T - 2>/dev/null | tar -x
@@ -32,9 +36,9 @@ fn state_of(host: &HostFixture, unit: &str) -> String {
 #[test]
 #[ignore = "needs test hosts"]
 fn a_service_stops_with_its_package_and_configuration() {
-    for start in [START, ""] {
+    for (files, start) in [(SHOP_FILES, START), (SHOP_FILES, ""), (SCRIPT_FILES, START)] {
         let host = HostFixture::new(&[]);
-        build_package(&host, "shop", SHOP_FILES);
+        build_package(&host, "shop", files);
         let tasks = [OTHER, INSTALL, CONFIGURE, start];
         host.engine(&APPLY, &tasks.concat()).expect_exit(0);
         host.engine(&PRUNE, &tasks[..3].concat()).expect_exit(0);

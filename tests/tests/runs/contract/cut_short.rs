@@ -102,5 +102,7 @@ pub(super) fn check(group: &str, packages: &[&str]) {
     let mut differences = reference.difference(&state(CUT_HOST));
     // A task that finishes before its cut leaves the unit of `strace` running.
     differences.retain(|line| !noise.contains(&name_of(line)) && !line.starts_with("+ unit run-"));
+    // Python's byte code holds the time at which its source was written.
+    differences.retain(|line| !name_of(line).ends_with(".pyc"));
     assert!(differences.is_empty(), "after {cut_count} cuts:\n{}", differences.join("\n"));
 }

@@ -44,6 +44,8 @@ struct Service {
     file: PathBuf,
     package: Option<String>,
     is_running: bool,
+    /// True for another name of a unit, as `redis.service` is.
+    is_alias: bool,
     /// The units that would stop with it.
     dependents: Vec<String>,
 }
@@ -51,7 +53,12 @@ struct Service {
 impl Service {
     fn observe(host: &mut Host, name: &str) -> Option<Service> {
         let unit = host.units(Scope::System).observe(name).ok().filter(|unit| unit.exists())?;
-        let file = PathBuf::from(unit.property("FragmentPath"));
+        let fragment = unit.property("FragmentPath");
+        // systemd generates the unit of an init script.
+        let file = PathBuf::from(
+            Some(unit.property("SourcePath")).filter(|it| !it.is_empty()).unwrap_or(fragment),
+        );
+        let is_alias = !Path::new(fragment).ends_with(name);
         // A package may list the file with or without `/usr`.
         let without_usr = file.strip_prefix("/usr").map(|rest| Path::new("/").join(rest));
         let mut package = None;
@@ -66,6 +73,7 @@ impl Service {
             file,
             package,
             is_running: unit.is_running(),
+            is_alias,
             dependents,
         })
     }
@@ -262,14 +270,9 @@ fn configured_services(
     let observed = candidates
         .into_iter()
         .filter_map(|(name, index)| Some((Service::observe(host, &name)?, index)));
-    let mut services: Vec<(Service, usize)> = observed
-        .filter(|(it, _)| {
-            declared.has_dropped_package_of(it) && declared.reason_to_keep(it).is_none()
-        })
-        .collect();
-    // An alias, such as `redis.service`, has the file of the unit that it names.
-    services.retain(|(service, _)| service.file.ends_with(&service.name));
-    services
+    let is_unneeded =
+        |it: &Service| declared.has_dropped_package_of(it) && declared.reason_to_keep(it).is_none();
+    observed.filter(|(service, _)| !service.is_alias && is_unneeded(service)).collect()
 }
 
 /// Describes a service that its package has started, as a resource of the package's task.
