@@ -21,6 +21,7 @@ mod output;
 mod panics;
 pub mod program;
 mod removal_size;
+mod resolutions;
 mod runner;
 mod session;
 mod shutdown;

@@ -159,7 +159,7 @@ pub fn missing_permissions(saved: &PlanDocument, new: &PlanDocument, host: &str)
     let unreported = new.unreported().iter().filter(|_| saved.unreported.is_none());
     let unreported = unreported.filter(|entry| entry.hosts.iter().any(|name| name == host));
     let mut tasks: Vec<(&str, &str)> = unreported
-        .filter(|entry| !entry.action.is_skipped && !entry.action.is_possible_removal)
+        .filter(|entry| entry.action.is_expected())
         .map(|entry| (&*entry.action.task, &*entry.action.place))
         .collect();
     let unknown =

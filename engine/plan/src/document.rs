@@ -87,6 +87,9 @@ pub struct PlanDocument {
     /// The reviewed calls. `None` if the plan does not record them, which grants nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls: Option<Vec<HostCalls>>,
+    /// What the plan's names stood for. `None` if the plan does not record that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resolutions: Option<crate::resolutions::SavedResolutions>,
     /// The registered results that the unknown tasks wait for.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub causes: BTreeSet<Cause>,

@@ -401,6 +401,9 @@ pub enum Notice {
     /// In a plan: a program or removal is skipped because of a result that an earlier step may change.
     #[expect(missing_docs, reason = "the names are self-explanatory")]
     SkippedProgram { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
+    /// In a plan: a task in the `rescue` of a block that is expected to succeed.
+    #[expect(missing_docs, reason = "the names are self-explanatory")]
+    Rescue { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
     /// In a plan: the target of a removal is missing, but an earlier step may create it.
     #[expect(missing_docs, reason = "the names are self-explanatory")]
     PossibleRemoval { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },

@@ -14,6 +14,7 @@ pub mod fingerprint;
 pub mod hidden_values;
 mod loop_rows;
 mod record;
+pub mod resolutions;
 pub mod restarts;
 pub mod review;
 pub mod rules;

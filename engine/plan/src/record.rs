@@ -145,6 +145,10 @@ impl Observer for Recorder {
                 let action = UnreportedAction { is_skipped: true, is_possible_removal, ..action };
                 lock(&self.0).unreported.add(host, action);
             }
+            Notice::Rescue { task, host, delegate, change } => {
+                let action = UnreportedAction::of(task, delegate.as_deref(), change, true);
+                lock(&self.0).unreported.add(host, UnreportedAction { is_rescue: true, ..action });
+            }
             Notice::PossibleRemoval { task, host, delegate, change } => {
                 let action = UnreportedAction::of(task, delegate.as_deref(), change, false);
                 let action = UnreportedAction { is_possible_removal: true, ..action };

@@ -36,9 +36,17 @@ pub struct UnreportedAction {
     /// True if the task removes this resource, although it is skipped or the resource is missing.
     #[serde(default, rename = "possible_removal", skip_serializing_if = "std::ops::Not::not")]
     pub is_possible_removal: bool,
+    /// True if the task is in the `rescue` of a block that the plan expects to succeed.
+    #[serde(default, rename = "rescue", skip_serializing_if = "std::ops::Not::not")]
+    pub is_rescue: bool,
 }
 
 impl UnreportedAction {
+    /// Returns false if the action needs something that the plan does not expect.
+    pub fn is_expected(&self) -> bool {
+        !(self.is_skipped || self.is_possible_removal || self.is_rescue)
+    }
+
     /// Describes a task's action. `unknown` is true if it is known only after apply.
     pub(crate) fn of(
         task: &TaskInfo,
@@ -57,6 +65,7 @@ impl UnreportedAction {
             is_handler: task.handler,
             is_skipped: false,
             is_possible_removal: false,
+            is_rescue: false,
         }
     }
 }

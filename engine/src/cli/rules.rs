@@ -203,6 +203,7 @@ pub(super) fn annotate(session: &Session, document: &mut PlanDocument) {
     document.is_observed = session.observes();
     document.ansible_core = language::core_version::description();
     document.calls = session.take_calls();
+    document.resolutions = session.call_log().and_then(|log| log.saved_resolutions());
     document.causes = session.take_causes(plan);
     let groups =
         inventory.groups.keys().map(|name| (name.clone(), inventory.hosts_of(name))).collect();

@@ -329,9 +329,18 @@ pub(super) fn validate(
     let comparison = Comparison { resumes, compares_text: !has_new_sensitive_variables };
     let saved_calls = CallIndex::new(revealed.calls.clone().unwrap_or_default());
     let new_calls = CallIndex::new(session.take_calls().unwrap_or_default());
+    let resolutions = session.call_log().zip(saved.resolutions.as_ref());
     let find_deviations = |host| {
-        let deviations =
-            comparison.deviations((&saved_plan, &saved_calls), (plan, &new_calls), host);
+        // These come first, because the other differences may be their consequences.
+        let mut deviations: Vec<Deviation> = resolutions
+            .iter()
+            .flat_map(|(log, saved)| log.changed_resolutions(saved, host))
+            .collect();
+        deviations.extend(comparison.deviations(
+            (&saved_plan, &saved_calls),
+            (plan, &new_calls),
+            host,
+        ));
         if deviations.is_empty() { missing_permissions(&saved, &current, host) } else { deviations }
     };
     // The apply reports these hosts as it does without a plan, and `--resume` continues on them.

@@ -23,6 +23,7 @@ mod python_modules;
 mod redaction;
 mod refusals;
 mod requests;
+mod resolutions;
 mod reviewed;
 mod rules;
 mod saved_plans;

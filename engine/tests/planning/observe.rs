@@ -152,7 +152,13 @@ fn a_converged_host_has_an_empty_plan() {
 
 #[test]
 fn private_files_stay_out_of_the_plan() {
-    for line in ["cat link", "cut -d= -f2 link", "touch data/$(cut -d= -f2 link)"] {
+    for line in [
+        "cat link",
+        "cut -d= -f2 link",
+        "base64 <link",
+        "tr a-z A-Z <link",
+        "touch data/$(cut -d= -f2 link)",
+    ] {
         let project = project("ping:", &format!("shell: '{line}'"));
         project.write("data/file", "password=canary-text");
         std::fs::set_permissions(project.path("data/file"), PermissionsExt::from_mode(0o600))

@@ -159,12 +159,27 @@ fn tasks_that_depend_on_a_failure_are_listed_and_run() {
 }
 
 #[test]
-fn a_rescue_is_listed_only_if_its_block_does_something() {
-    let project = Project::with_tasks(
-        "\n    - {block: [copy: {dest: new, content: text}], rescue: [file: {path: new, state: absent}]}",
-    );
-    assert!(plan_and_apply(&project).contains("? file new"));
-    project.run(0, "plan --detailed-exitcode");
+fn a_rescue_is_approved_with_its_block_but_is_no_pending_change() {
+    for (rescue, options) in [
+        ("{command: touch rescued, notify: h}", ""),
+        ("{command: touch rescued, notify: h}", " --strict"),
+        ("{include_tasks: more.yaml}", ""),
+        ("{block: [fail: ], rescue: [include_tasks: more.yaml]}", ""),
+    ] {
+        let project = Project::with_tasks(&format!(
+            "
+    - {{block: [file: {{path: needed, state: file}}], rescue: [{rescue}]}}
+  handlers: [{{name: h, command: touch handled}}]"
+        ));
+        project.write("more.yaml", "- {command: touch rescued, notify: h}");
+        project.write("needed", "");
+        let plan = project.run(0, &format!("plan --detailed-exitcode --out plan.json{options}"));
+        assert!(plan.contains("1 rescue step") && !plan.contains("touch"), "{plan}");
+        assert!(project.run(0, "show -v plan.json").contains("touch rescued"));
+        // A policy runs after the plan was checked.
+        project.run(0, &format!("apply plan.json --policy rm\tneeded{options}"));
+        assert!(project.path("rescued").exists() && project.path("handled").exists());
+    }
 }
 
 #[test]

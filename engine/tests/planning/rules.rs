@@ -93,8 +93,6 @@ fn a_rejected_plan_is_saved_for_review_but_cannot_be_applied() {
     project.run(EXIT_REJECTED, "apply plan.json --fail-on remove");
     project.run(EXIT_REJECTED, "apply plan.json --policy false");
     assert!(is_untouched(&project));
-    // The plan counted one file. More files do not make it stale.
-    project.write("data/new", "");
     project.run(0, "apply plan.json");
     assert!(!project.path("data").exists());
 }

@@ -297,6 +297,18 @@ impl Host {
         }
     }
 
+    /// Returns true if the request belongs to the apply of a reviewed plan, even during its dry run.
+    pub(crate) fn is_held_to_plan(&self) -> bool {
+        let permission = self.restriction.as_ref().map(|restriction| &restriction.permission);
+        matches!(permission, Some(Permission::Reviewed { .. }))
+    }
+
+    /// Returns true if the reviewed plan has no change of this task to a resource with this name.
+    pub(crate) fn plan_omits(&self, name: &str) -> bool {
+        let permission = self.restriction.as_ref().map(|restriction| &restriction.permission);
+        matches!(permission, Some(Permission::Reviewed { permit, .. }) if permit.omits(name))
+    }
+
     /// Returns true if the reviewed plan changes this path without having seen it.
     pub(crate) fn was_planned_unseen(&self, path: &str) -> bool {
         let permission = self.restriction.as_ref().map(|restriction| &restriction.permission);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::path::{Component, Path};
 
 /// The attribute with the number of files in a directory that a plan removes. It is only
-/// information: the apply removes whatever the directory contains by then.
+/// information, because the apply may add files itself.
 pub const FILE_COUNT_FIELD: &str = kind::FILE_COUNT_FIELD;
 /// Replaces [`FILE_COUNT_FIELD`] if not all files could be counted.
 pub const MIN_FILE_COUNT_FIELD: &str = kind::MIN_FILE_COUNT_FIELD;

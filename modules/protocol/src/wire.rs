@@ -13,6 +13,7 @@ mod handlers;
 mod live_output;
 mod lock;
 mod request;
+mod resolution;
 mod response;
 
 use crate::change::Change;
@@ -29,6 +30,7 @@ pub use request::{
     Notifications, Operation, Permission, Planning, ProcessSettings, QueuePosition, Recording,
     Request, RollbackTimer, Secrecy, Secrets, Session, call_digest,
 };
+pub use resolution::{FileSummary, Resolution, Subject};
 pub use response::{InterruptedStepState, Response, Status};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

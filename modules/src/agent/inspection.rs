@@ -1,6 +1,7 @@
 //! Answers the questions that change neither the host nor its plan.
 
 use super::ModuleLookup;
+use super::resolutions::Names;
 use super::work::run_module;
 use contract::module::Foresight;
 use host::overlay::creators::HostObject;
@@ -85,11 +86,14 @@ fn inspect(
         }
     };
     let (mut changes, warnings) = (host.finish_module_run(), host.take_warnings());
+    let names = Names::of(request).filter(|_| is_about_present);
+    let resolutions = names.map(|it| it.resolve(host, &changes)).unwrap_or_default();
     if is_about_present {
         changes.extend(read_only_result.map(result_as_change));
         changes.iter_mut().flat_map(|change| &mut change.fields).for_each(keep_only_old_value);
     }
-    let response = Response { id: request.id, changes, warnings, answer, ..Response::default() };
+    let response =
+        Response { id: request.id, changes, warnings, answer, resolutions, ..Response::default() };
     match result {
         Ok(Outcome { returns, .. }) => Response { status: Status::Done, returns, ..response },
         Err(ModuleError::Failed(failure)) => {

@@ -5,7 +5,7 @@ mod execution;
 pub(super) mod jobs;
 mod resume;
 
-use super::{ModuleLookup, inspection, panics, removal_size};
+use super::{ModuleLookup, inspection, panics, removal_size, resolutions};
 use crate::registry;
 use contract::module::{Foresight, Module};
 use execution::{execute_request, execute_with_rollback_timer};
@@ -160,6 +160,7 @@ pub(super) fn handle_request(
         let present_changes = (request.planning.reports_present_changes)
             .then(|| inspection::present_changes(find, host, &request, timeout))
             .flatten();
+        let names = resolutions::Names::of(&request);
         host.overlay().take_has_been_read();
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
         let uses_planned_state = is_for_review && host.overlay().take_has_been_read();
@@ -179,6 +180,7 @@ pub(super) fn handle_request(
             has_observed_write: is_for_review && host.has_observed_write(),
             idle_removals,
             present_changes,
+            resolutions: names.map(|it| it.resolve(host, &response.changes)).unwrap_or_default(),
             ..response
         }
     };

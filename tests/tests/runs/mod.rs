@@ -33,3 +33,4 @@ fn fault_points(variable: &str, count: usize, default: &[usize]) -> Vec<usize> {
         list => list.split_terminator(',').map(|point| point.parse().expect(variable)).collect(),
     }
 }
+mod whole_plans;

@@ -2,7 +2,9 @@
 
 use super::{Call, Caller, Doubt, Doubts, Grant, HostCalls, ReviewedCall};
 use crate::causes::CauseLog;
+use crate::compare::Deviation;
 use crate::fingerprint::Fingerprinter;
+use crate::resolutions::{ResolutionLog, SavedResolutions};
 use indexmap::IndexMap;
 use language::locks::lock;
 use std::collections::BTreeSet;
@@ -20,6 +22,8 @@ pub struct CallLog {
     pub doubts: Doubts,
     /// What the unknown tasks wait for.
     pub causes: CauseLog,
+    /// What the names in the calls stand for.
+    pub resolutions: ResolutionLog,
     /// The paths of the tasks with `throttle`.
     pub throttled: Mutex<std::collections::HashSet<Arc<str>>>,
 }
@@ -34,6 +38,7 @@ impl CallLog {
             calls: Mutex::default(),
             doubts: Doubts::default(),
             causes: CauseLog::default(),
+            resolutions: ResolutionLog::default(),
             throttled: Mutex::default(),
         }
     }
@@ -80,6 +85,17 @@ impl CallLog {
         if self.fingerprinter.is_some() {
             self.record(caller, host, &call.target(), Grant::Target, false);
         }
+    }
+
+    /// Returns the resolutions to save, or `None` for a plan that is only displayed.
+    pub fn saved_resolutions(&self) -> Option<SavedResolutions> {
+        Some(self.resolutions.to_saved(self.fingerprinter.as_ref()?))
+    }
+
+    /// Returns a deviation for each name of a host that stands for something else than in a saved plan.
+    pub fn changed_resolutions(&self, saved: &SavedResolutions, host: &str) -> Vec<Deviation> {
+        let fingerprinter = self.fingerprinter.iter();
+        fingerprinter.flat_map(|it| self.resolutions.deviations(saved, host, it)).collect()
     }
 
     /// Returns the grants of the calls that have not been taken.

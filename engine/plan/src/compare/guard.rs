@@ -54,6 +54,8 @@ struct HostState {
     has_foreign_result: bool,
     /// True once a task has made a change that the plan only allows. It may notify handlers.
     has_used_allowance: bool,
+    /// True once a task in a `rescue` has run. The plan approves its handlers without listing them.
+    has_run_rescue: bool,
     /// The running tasks, by step ID, that were allowed to make a change which the plan does not list.
     approved_tasks: HashSet<u32>,
     /// Path prefixes of the tasks of includes that the plan shows as known after apply.
@@ -361,12 +363,13 @@ impl Guard {
         // The plan lets only the apply's own steps enable a skipped task.
         let is_enabled_by_others =
             state.has_foreign_result && call == CallStatus::Granted(Grant::IfReached);
+        let may_be_rescue_handler = task.handler && state.has_run_rescue;
         let unlisted = UnlistedChange {
             entry: self.entry_of(task, host, state, &review),
             call: if is_enabled_by_others { CallStatus::NotRecorded } else { call },
             impact: real_changes.clone().map(impact_of).max().unwrap_or(Impact::Converges),
-            follows_unlisted_change: state.has_used_allowance,
-            is_strict: self.is_strict,
+            follows_unlisted_change: state.has_used_allowance || may_be_rescue_handler,
+            is_strict: self.is_strict && !may_be_rescue_handler,
         };
         if !decision::is_allowed(unlisted) {
             tracing::debug!(host, ?unlisted, "the plan does not allow unlisted changes");
@@ -514,6 +517,8 @@ impl Guard {
         let mut hosts = lock(&self.hosts);
         let state = hosts.entry(host.to_owned()).or_default();
         state.running.remove(&task.id);
+        state.has_run_rescue |= result.status != Status::Skipped
+            && self.planned_actions(task, &task.path, host).any(|action| action.is_rescue);
         let keys = self.reviewed_keys(task, host, state);
         let calls = keys.iter().flat_map(|key| self.planned_calls(task, key, host));
         if calls.map(|call| call.grant).max() == Some(Grant::UnlistedTasks) {

@@ -6,7 +6,7 @@ use super::text::{Style, format_hosts};
 use host::processes::effects::is_read_only_line;
 use indexmap::IndexSet;
 use plan::Plan;
-use plan::unreported::Unreported;
+use plan::unreported::{Unreported, UnreportedAction};
 use protocol::kind::Kind;
 use std::fmt::Write;
 use terminal::escape::markdown::{code, escape_inline};
@@ -16,6 +16,7 @@ use terminal::{escape, wrap};
 
 const HEADING: &str = "Also runs, without reporting a change";
 const SKIPPED_HEADING: &str = "Skipped, unless an earlier step changes what its condition reads";
+const RESCUE_HEADING: &str = "Runs as a rescue, if its block fails";
 const REMOVALS_HEADING: &str = "Removes, if an earlier step creates it";
 
 /// Returns the kind and name of each possible removal, once for all tasks and hosts.
@@ -27,10 +28,14 @@ fn possible_removals(entries: &[Unreported]) -> IndexSet<String> {
 
 /// Returns the headings that have entries, with those entries.
 fn sections(entries: &[Unreported]) -> Vec<(&'static str, Vec<&Unreported>)> {
-    let (skipped, mut others): (Vec<_>, Vec<_>) =
-        entries.iter().partition(|entry| entry.action.is_skipped);
-    others.retain(|entry| !entry.action.is_possible_removal);
-    let all = [(HEADING, others), (SKIPPED_HEADING, skipped)];
+    let select = |is_selected: fn(&UnreportedAction) -> bool| {
+        Vec::from_iter(entries.iter().filter(|entry| is_selected(&entry.action)))
+    };
+    let all = [
+        (HEADING, select(UnreportedAction::is_expected)),
+        (SKIPPED_HEADING, select(|action| action.is_skipped)),
+        (RESCUE_HEADING, select(|action| action.is_rescue)),
+    ];
     all.into_iter().filter(|(_, entries)| !entries.is_empty()).collect()
 }
 
@@ -68,18 +73,19 @@ pub(super) fn split(
     let has_work = plan.totals().has_work();
     entries.iter().cloned().partition(|Unreported { action, .. }| {
         let is_query = || action.kind == Kind::Command.name() && is_read_only_line(&action.name);
-        !is_folded || !action.is_skipped && !action.is_possible_removal && (has_work || !is_query())
+        !is_folded || action.is_expected() && (has_work || !is_query())
     })
 }
 
 /// Returns a sentence that counts the entries, if there are any.
 pub(super) fn count(entries: &[Unreported]) -> Option<String> {
     let skipped = entries.iter().filter(|entry| entry.action.is_skipped).count();
-    let quiet = entries.iter().map(|entry| &entry.action);
-    let quiet = quiet.filter(|action| !action.is_skipped && !action.is_possible_removal).count();
+    let quiet = entries.iter().filter(|entry| entry.action.is_expected()).count();
+    let rescues = entries.iter().filter(|entry| entry.action.is_rescue).count();
     let counts = [
         (quiet, "read-only command", ""),
         (skipped, "skipped step", " that may still run"),
+        (rescues, "rescue step", ""),
         (possible_removals(entries).len(), "possible removal", ""),
     ];
     let describe = |(count, noun, clause): (usize, &str, &str)| {

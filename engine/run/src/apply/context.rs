@@ -98,6 +98,8 @@ pub(crate) struct RolledBack {
 
 /// A file or role whose inclusion is unknown at plan time.
 pub(crate) struct UncertainInclude {
+    /// True if it is in the `rescue` of a block that the plan expects to succeed.
+    pub(crate) is_in_unneeded_rescue: bool,
     /// The name used in messages.
     pub(crate) name: String,
     /// Uniquely identifies the file or role.

@@ -181,8 +181,8 @@ async fn run_and_commit(
     let is_observed = ctx.is_observed(&outcome);
     if !run.mode.is_apply() && !is_observed && unknown::may_fail(&outcome) {
         run.progress.mark_failure_uncertain(host, &step.context.sections);
-    } else if run.mode.predicts_apply() && !is_observed && !outcome.changes.is_empty() {
-        run.progress.record_change_in_blocks(host, &step.context.sections);
+    } else if run.mode.predicts_apply() && status != Status::Skipped {
+        run.progress.record_task_in_blocks(host, &step.context.sections);
     }
     if run.mode.is_plan() {
         let assigned = outcome.assignments.iter().map(|(name, _)| name);

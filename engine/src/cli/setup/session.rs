@@ -146,6 +146,11 @@ impl Session {
         self.run_options.call_log.insert(call_log).clone()
     }
 
+    /// Returns the log of the last plan's calls, if it has kept one.
+    pub(crate) fn call_log(&self) -> Option<Arc<CallLog>> {
+        self.run_options.call_log.clone()
+    }
+
     /// Takes the calls of the last plan, or returns `None` if it cannot be applied.
     pub(crate) fn take_calls(&self) -> Option<Vec<HostCalls>> {
         self.run_options.call_log.as_ref().and_then(|log| log.take())

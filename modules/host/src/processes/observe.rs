@@ -32,11 +32,6 @@ const UNIT_DIRECTORIES: [&str; 5] =
 const SECRET_UNIT_SETTINGS: [&str; 5] =
     ["Credential", "Environment", "ExecReload", "ExecStart", "ExecStop"];
 
-/// Private files up to this size are compared with a command's output.
-const MAX_COMPARED_FILE_BYTES: u64 = 1 << 20;
-/// A shorter word of output could occur in a file by chance.
-const MIN_REPEATED_BYTES: usize = 8;
-
 impl Host {
     /// Restores the overlay from before a task with `changed_when: false`, but keeps the writes that
     /// observing its command has revealed.
@@ -246,7 +241,8 @@ impl Host {
             .map_or(Ok(()), |what| Err(format!("it depends on {what}")))
     }
 
-    /// Returns true if a report could show what a command printed from a file that reports hide.
+    /// Returns true if a command has printed anything after reading a file that reports hide. It may have
+    /// encoded that file in any way.
     /// Such output is unknown instead of redacted, because the apply would not redact it, and a saved
     /// plan compares secret and plain values differently.
     fn may_disclose_file(
@@ -282,9 +278,7 @@ impl Host {
             let is_source =
                 || std::fs::read(path).is_ok_and(|text| source.as_bytes().ends_with(&text));
             self.holds_secret(path)
-                || self.is_private_beyond(path, project.as_deref())
-                    && repeats_file(&output, path)
-                    && !is_source()
+                || self.is_private_beyond(path, project.as_deref()) && !is_source()
         })
     }
 }
@@ -293,26 +287,4 @@ impl Host {
 fn is_named_or_present(path: &Path, source: &str) -> bool {
     path.symlink_metadata().is_ok()
         || path.file_name().and_then(|name| name.to_str()).is_some_and(|name| source.contains(name))
-}
-
-/// Returns true if `output` contains part of a file's text, or if that cannot be ruled out.
-fn repeats_file(output: &str, path: &Path) -> bool {
-    let is_small = path.metadata().is_ok_and(|found| found.len() <= MAX_COMPARED_FILE_BYTES);
-    match is_small.then(|| std::fs::read(path)) {
-        Some(Ok(content)) => {
-            let content = String::from_utf8_lossy(&content);
-            let words: HashSet<&str> = long_words(&content).collect();
-            content.contains(output.trim())
-                || !content.trim().is_empty() && output.contains(content.trim())
-                || long_words(output).any(|word| words.contains(word))
-        }
-        // The command runs as this user, so it could not read the file either.
-        Some(Err(_)) => false,
-        None => true,
-    }
-}
-
-fn long_words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| c.is_whitespace() || "\"',:;=".contains(c))
-        .filter(|word| word.len() >= MIN_REPEATED_BYTES)
 }

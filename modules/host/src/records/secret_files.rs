@@ -192,6 +192,11 @@ impl Host {
     /// Returns a unit's properties. If one of its files holds a secret, so may its environment and
     /// command lines, and systemd may still have those of the previous file.
     pub fn unit_status(&mut self, unit: &Unit) -> Value {
+        // A plan predicts only a few properties, and the others must not count as undefined.
+        let is_whole = ["Id", "ActiveState"].iter().all(|name| unit.properties.contains_key(*name));
+        if !is_whole && !self.is_live() && !self.is_check_only() {
+            return Value::unknown("status");
+        }
         let files = [unit.property("FragmentPath"), unit.property("DropInPaths")].join(" ");
         let has_secret = files.split_whitespace().any(|path| self.holds_secret(Path::new(path)));
         Value::map(unit.properties.iter().map(|(name, text)| {

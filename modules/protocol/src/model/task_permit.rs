@@ -23,6 +23,8 @@ pub struct TaskPermit {
     broadest: Option<usize>,
     /// In an excerpt: the paths whose previous state the plan did not know, sorted.
     unseen_paths: Vec<String>,
+    /// True for an excerpt that lacks some of the changes.
+    is_partial: bool,
 }
 
 impl TaskPermit {
@@ -35,7 +37,7 @@ impl TaskPermit {
         let broadest = all()
             .position(ResourceChange::has_open_version)
             .or_else(|| all().position(|change| change.certainty != Certainty::Unreported));
-        TaskPermit { exact, patterns, broadest, unseen_paths: Vec::new() }
+        TaskPermit { exact, patterns, broadest, unseen_paths: Vec::new(), is_partial: false }
     }
 
     /// Returns all planned changes.
@@ -51,6 +53,11 @@ impl TaskPermit {
     /// Returns true if a change to a resource with exactly this name is planned.
     pub fn lists(&self, name: &str) -> bool {
         !self.named(name).is_empty()
+    }
+
+    /// Returns true if the plan certainly has no change to a resource with this name.
+    pub fn omits(&self, name: &str) -> bool {
+        !self.is_partial && !self.lists(name)
     }
 
     /// Returns true if this excerpt's plan changes a path that an earlier task may create, so that
@@ -98,6 +105,7 @@ impl TaskPermit {
         let mut excerpt = TaskPermit::new(exact);
         // A package that is missing from the excerpt would pass as a dependency of another.
         excerpt.broadest.take_if(|_| !is_whole);
+        excerpt.is_partial = !is_whole;
         let unseen = selected
             .into_iter()
             .filter(|change| change.is_unknown_before() && change.resource.kind().is_path());

@@ -223,6 +223,9 @@ pub struct Planning {
     /// True if the response also has the answer to [`Inspection::PresentChanges`].
     #[serde(default, skip_serializing_if = "Not::not")]
     pub reports_present_changes: bool,
+    /// True if the response says what the task's names stand for.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub reports_resolutions: bool,
 }
 
 /// How a host recovers if a change blocks logins.

@@ -1,6 +1,6 @@
 //! An agent's response to a request. Journals also store `Status`, so it must remain readable.
 
-use super::Encoded;
+use super::{Encoded, Resolution, Subject};
 use crate::change::{Change, ResourcePattern};
 use crate::outcome::Failure;
 use crate::outcome::FailureCause;
@@ -60,6 +60,9 @@ pub struct Response {
     /// See `Planning::reports_present_changes`. `None` if the module fails on the host as it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub present_changes: Option<Vec<Change>>,
+    /// See `Planning::reports_resolutions`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub resolutions: Vec<(Subject, Resolution)>,
 }
 
 impl Response {

@@ -148,7 +148,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     output = state_output.or(output);
     // Removing named packages already includes `--auto-remove`.
     if args.autoremove && (args.state != State::Absent || names.is_empty()) {
-        output = packages.autoremove_apt(&options)?.or(output);
+        output = packages.autoremove_apt(&options, !has_no_targets)?.or(output);
     }
     if args.autoclean {
         packages.clean_apt("autoclean", &options)?;

@@ -9,6 +9,7 @@ use crate::apply::module::target::resolve_target;
 use crate::apply::module::{mark_changes_unknown, resumed_checks};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::action_result::result_from_response;
+use crate::apply::run::connection_options::Target;
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
 use crate::vars::prediction::{Restriction, mark_result_as_predicted};
@@ -16,10 +17,13 @@ use formats::shell::single_quoted;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::yaml::Data;
 use plan::event::{Changed, Status};
+use plan::resolutions::Resolved;
 use protocol::arguments::FromValue;
 use protocol::change::{Action, Change};
 use protocol::value::{Map, Value};
+use protocol::wire::{Resolution, Subject};
 use std::time::Instant;
+use transport::ConnectionKind;
 
 /// `raw`: passes a command line unchanged to the host's shell.
 pub(crate) async fn raw(
@@ -62,6 +66,7 @@ pub(crate) async fn raw(
     }
     if !applies_all_changes(ctx, scope)? {
         mark_result_as_predicted(Restriction::NoExecution);
+        record_address(ctx, scope);
         // The agent does not see this command, but must not observe later ones as if it had not run.
         let changed_when = ctx.task.changed_when.as_ref().map(|node| node.data());
         if ctx.run.options.observes && !matches!(changed_when, Some(Data::Bool(false))) {
@@ -183,4 +188,26 @@ pub(crate) async fn wait_for_connection(
             Err(error) => return Err(error),
         }
     }
+}
+
+/// Binds the plan to the machine's address, because a plan does not connect for `raw`.
+fn record_address(ctx: &TaskContext<'_>, scope: &HostScope) {
+    let Some(log) = ctx.call_log() else { return };
+    // The apply reports a target that it cannot resolve.
+    let Ok(Target { connection, .. }) = resolve_target(ctx, scope) else { return };
+    let address = match &connection.kind {
+        ConnectionKind::Local => return,
+        ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => {
+            format!("{} {}", ssh.address, ssh.port.unwrap_or_default())
+        }
+        ConnectionKind::Inside(container) => container.words.join(" "),
+        ConnectionKind::Socket(socket) => socket.path.display().to_string(),
+        ConnectionKind::Bus(host) => host.name.clone(),
+    };
+    let resolved = Resolved {
+        task: ctx.task_info.clone(),
+        resolution: Resolution::new(address),
+        is_secret: false,
+    };
+    log.resolutions.record(ctx.host, &connection.host, Subject::Address, resolved);
 }

@@ -69,6 +69,9 @@ impl TaskContext<'_> {
         &self,
         may_set: Vec<(UncertainNames, String)>,
     ) -> Vec<(UncertainNames, String)> {
+        if self.is_in_unneeded_rescue() {
+            return Vec::new();
+        }
         for (names, origin) in &may_set {
             self.run.fleet.add_uncertain_variables(self.host, names.clone(), origin.clone());
         }

@@ -156,6 +156,7 @@ async fn send_call(
         }
         call.report_missing_handler(gate, response)?;
         call.predict_room(&decisions, response)?;
+        call.record_resolutions(&decisions, response);
         call.record_baseline(watched_call, response).await;
     }
     call.record_attempt(&decisions, step, &result);

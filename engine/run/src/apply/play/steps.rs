@@ -111,7 +111,7 @@ pub(crate) async fn visit(
                 // Any host may be the first to need the rescue.
                 let sections = &step.context.sections;
                 let may_fail =
-                    |host: &&Arc<str>| run.progress.would_rescue_if_change_fails(host, sections);
+                    |host: &&Arc<str>| run.progress.would_rescue_if_task_fails(host, sections);
                 for host in hosts.iter().filter(may_fail) {
                     let slot = run.queues.push(host, None, None, batch.instance.batch.len());
                     let snapshot = slot.snapshot(false, false).await;
@@ -321,7 +321,7 @@ impl Batch {
         if !run.mode.is_apply()
             && !is_reached
             && unknown::is_in_rescue(step)
-            && run.progress.would_rescue_if_change_fails(host, &step.context.sections)
+            && run.progress.would_rescue_if_task_fails(host, &step.context.sections)
         {
             Box::pin(unknown::plan_possible_rescue(run, self, step, host, slot, snapshot)).await;
         }

@@ -32,8 +32,8 @@ struct BlockState {
     failed: bool,
     /// True if it is unknown at plan time whether the block fails.
     may_fail: bool,
-    /// True if the plan has changes in the block. Any change can fail.
-    has_changes: bool,
+    /// True if the plan has reached one of the block's tasks. Any task can fail in the apply.
+    has_started: bool,
     /// In a plan, the variables that the block's tasks set.
     variables: BTreeSet<String>,
     rescue_failed: bool,
@@ -177,11 +177,11 @@ impl Progress {
         });
     }
 
-    /// Records that the plan has a change in these sections, which is expected to succeed.
-    pub(crate) fn record_change_in_blocks(&self, host: &str, sections: &[Section]) {
+    /// Records that the plan has a task in these sections, which is expected to succeed.
+    pub(crate) fn record_task_in_blocks(&self, host: &str, sections: &[Section]) {
         self.with_host(host, |h| {
             for section in sections.iter().filter(|s| s.part == SectionKind::Body && s.rescues) {
-                h.blocks.entry(section.block).or_default().has_changes = true;
+                h.blocks.entry(section.block).or_default().has_started = true;
             }
         });
     }
@@ -191,10 +191,9 @@ impl Progress {
         self.reaches_rescue_if(host, sections, |block| block.may_fail)
     }
 
-    /// Returns true if the host would reach a step in a `rescue` if one of the planned changes
-    /// failed.
-    pub(crate) fn would_rescue_if_change_fails(&self, host: &str, sections: &[Section]) -> bool {
-        self.reaches_rescue_if(host, sections, |block| block.may_fail || block.has_changes)
+    /// Returns true if the host would reach a step in a `rescue` if any of the planned tasks failed.
+    pub(crate) fn would_rescue_if_task_fails(&self, host: &str, sections: &[Section]) -> bool {
+        self.reaches_rescue_if(host, sections, |block| block.may_fail || block.has_started)
     }
 
     /// Returns true if the host reaches a step in these sections, assuming that the blocks for

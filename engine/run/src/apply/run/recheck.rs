@@ -16,12 +16,13 @@ use futures::future::join_all;
 use language::diagnostic::Result;
 use language::locks::lock;
 use plan::event::TaskInfo;
-use protocol::change::{Change, Field};
+use protocol::change::{Action, Change, Field};
 use protocol::hash_map::HashMap;
 use protocol::kind::Kind;
 use protocol::value::Map;
 use protocol::wire::{
-    Inspection, Mode, Operation, Permission, ProcessSettings, Request, Secrecy, Status,
+    Inspection, Mode, Operation, Permission, Planning, ProcessSettings, Request, Resolution,
+    Response, Secrecy, Status, Subject,
 };
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
@@ -48,6 +49,8 @@ struct State {
     /// The play that the apply is in, and the hosts that have finished it.
     play: usize,
     finished_hosts: HashSet<String>,
+    /// The number of batches that have started.
+    batch_count: usize,
     /// The hosts whose recheck has found a managed service down.
     unhealthy_hosts: HashSet<String>,
 }
@@ -65,6 +68,8 @@ pub(crate) struct WatchedCall {
     pub(crate) is_hidden: bool,
     pub(crate) redactor: Arc<Redactor>,
     pub(crate) baseline: Vec<Change>,
+    /// What its names stood for in the plan. The apply may change that, so only the first recheck has them.
+    pub(crate) resolutions: Vec<(Subject, Resolution)>,
 }
 
 impl Baselines {
@@ -88,7 +93,7 @@ impl Run {
 
     /// Returns the machine that a task changes. With `connection: local`, a remote host's task changes
     /// the controller, which all such hosts share.
-    fn machine_of<'t>(&self, target: &'t Target) -> &'t str {
+    pub(crate) fn machine_of<'t>(&self, target: &'t Target) -> &'t str {
         let host = &target.connection.host;
         let is_remote = || {
             let own = self.connection_and_user(host);
@@ -114,6 +119,7 @@ impl Run {
             if std::mem::replace(&mut state.play, play) != play {
                 state.finished_hosts.clear();
             }
+            state.batch_count += 1;
             let batch: HashSet<&String> = hosts.iter().collect();
             let State { in_use, with_jobs, .. } = &mut *state;
             in_use.extract_if(|it| !batch.contains(it) && !with_jobs.contains(it)).collect()
@@ -179,10 +185,20 @@ impl Run {
             return Ok(());
         }
         self.retain_upcoming(baselines, &mut calls);
-        for (call, answer) in calls.iter().zip(self.ask_present_changes(&calls).await) {
+        let answers = self.ask_present_changes(&calls).await;
+        let is_first_batch = lock(&baselines.0).batch_count <= 1;
+        for (call, answer) in calls.iter_mut().zip(answers) {
             // A call that now fails will fail in its turn too, before it changes anything.
-            let Some(changes) = answer? else { continue };
-            let foreign = foreign_changes(&call.baseline, changes);
+            let Some(answer) = answer? else { continue };
+            let mut reviewed = std::mem::take(&mut call.resolutions);
+            // All local hosts share the controller, so another's tasks may have changed its files.
+            if call.target.connection.kind == ConnectionKind::Local
+                && !(is_first_batch && call.host == machine)
+            {
+                reviewed.clear();
+            }
+            let mut foreign = foreign_changes(&call.baseline, answer.changes);
+            foreign.extend(changed_resolutions(machine, &reviewed, &answer.resolutions));
             if foreign.is_empty() {
                 continue;
             }
@@ -221,8 +237,9 @@ impl Run {
         // The apply may have closed a call's login, or removed what the call needs, until a later task
         // restores it. Such a call has no baseline.
         calls.retain_mut(|call| match answers.next() {
-            Some(Ok(Some(changes))) => {
-                call.baseline = changes;
+            Some(Ok(Some(answer))) => {
+                call.baseline = answer.changes;
+                call.resolutions.clear();
                 true
             }
             _ => false,
@@ -241,7 +258,7 @@ impl Run {
     }
 
     /// Asks about all calls at once. The answer is `None` for a call that fails.
-    async fn ask_present_changes(&self, calls: &[WatchedCall]) -> Vec<Result<Option<Vec<Change>>>> {
+    async fn ask_present_changes(&self, calls: &[WatchedCall]) -> Vec<Result<Option<Response>>> {
         let _permit = self.limits.forks.acquire().await;
         let mut sent = Vec::new();
         // Repeated failures to log in would take long, and look like an attack.
@@ -259,6 +276,10 @@ impl Run {
             let request = Box::new(Request {
                 operation: Operation::Inspect(Inspection::PresentChanges),
                 process: call.process.clone(),
+                planning: Planning {
+                    reports_resolutions: !call.resolutions.is_empty(),
+                    ..Planning::default()
+                },
                 secrecy: Secrecy { has_secrets: call.has_secrets, ..Secrecy::default() },
                 ..Request::for_module(id, &call.module, args, mode, Permission::ReadOnly)
             });
@@ -269,11 +290,28 @@ impl Run {
         let mut answers = Vec::new();
         for request in sent {
             let response = async { request?.wait().await }.await;
-            answers
-                .push(response.map(|it| matches!(it.status, Status::Done).then_some(it.changes)));
+            answers.push(response.map(|it| matches!(it.status, Status::Done).then_some(it)));
         }
         answers
     }
+}
+
+/// Returns a change for each name that no longer stands for what was reviewed.
+fn changed_resolutions(
+    machine: &str,
+    reviewed: &[(Subject, Resolution)],
+    present: &[(Subject, Resolution)],
+) -> Vec<Change> {
+    let reviewed: HashMap<_, _> = reviewed.iter().map(|(subject, then)| (subject, then)).collect();
+    let changed = present.iter().filter(|(subject, now)| {
+        reviewed.get(subject).is_some_and(|then| !now.is_covered_by(then))
+    });
+    changed
+        .map(|(subject, _)| match subject.path() {
+            Some(path) => Change::new(Action::Update, "path", path),
+            None => Change::new(Action::Update, "machine", machine),
+        })
+        .collect()
 }
 
 /// Returns the changes that start from another state than in the baseline. A change that is no longer

@@ -8,8 +8,8 @@ use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, step_scope};
 use crate::apply::module::arguments::render_arguments;
 use crate::apply::offline::{self, Reachability};
-use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::outcome::{TaskOutcome, UnreportedChange};
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
@@ -18,7 +18,7 @@ use crate::vars::prediction::{self, without_executing};
 use crate::vars::{HostScope, UncertainNames};
 use language::template::Condition;
 use language::yaml::Data;
-use plan::event::{Changed, Event, Status};
+use plan::event::{Changed, Event, Notice, Status};
 use playbook::controller_actions;
 use playbook::controller_actions::Trait;
 use protocol::change::Change;
@@ -150,8 +150,8 @@ impl TaskContext<'_> {
 }
 
 /// Lists a task in a `rescue` as one that may run. If the plan cannot predict whether the block
-/// fails, the task's effects are unknown from then on. If the block can only fail through a planned
-/// change, the rest of the plan assumes that it succeeds.
+/// fails, the task's effects are unknown from then on. Otherwise the task is approved with
+/// its block, and the rest of the plan assumes that the block succeeds.
 pub(crate) async fn plan_possible_rescue(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
@@ -237,8 +237,8 @@ pub(crate) async fn plan_possibly_included_task(
         uncertain_include.is_fully_planned.fetch_and(nested.is_complete, Ordering::Relaxed);
         return nested.may_set;
     }
-    ctx.plan_possible_task(&format!("runs only if {} is included", uncertain_include.name), true)
-        .await
+    let reason = format!("runs only if {} is included", uncertain_include.name);
+    ctx.plan_possible_task(&reason, !uncertain_include.is_in_unneeded_rescue).await
 }
 
 impl TaskContext<'_> {
@@ -282,12 +282,19 @@ impl TaskContext<'_> {
             is_loop_result: items.iter().any(|item| item.delegate != items[0].delegate),
             ..TaskOutcome::unknown(self.register_name(), reason.into())
         };
-        if items.iter().any(|item| !item.changes.is_empty()) {
+        // Such a task is no pending change, and neither are its handlers.
+        let is_fallback = self.is_in_unneeded_rescue();
+        if is_fallback {
+            self.list_fallback(&items);
+        } else if items.iter().any(|item| !item.changes.is_empty()) {
             outcome.changes = items.iter().flat_map(|item| item.changes.clone()).collect();
             outcome = self.suppress_uncertain_changes(outcome);
             self.report_possible_run(&outcome, &items);
         }
         self.record_calls(&outcome);
+        if is_fallback {
+            self.run.progress.record_task_in_blocks(self.host, &self.inherited.sections);
+        }
         let assigned = may_set.iter().filter_map(|(names, _)| match names {
             UncertainNames::Set(name) => Some(name),
             _ => None,
@@ -295,6 +302,7 @@ impl TaskContext<'_> {
         let names = self.task.registered_names().chain(assigned);
         self.run.progress.record_block_variables(self.host, &self.inherited.sections, names);
         if may_change
+            && !is_fallback
             && !self.changes_nothing()
             && let Ok(names) = self.notified_handlers(&self.scope)
         {
@@ -312,6 +320,30 @@ impl TaskContext<'_> {
         };
         offline::commit_declarations(self);
         may_set
+    }
+
+    /// Returns true for a task in the `rescue` of a block that the plan expects to succeed.
+    pub(crate) fn is_in_unneeded_rescue(&self) -> bool {
+        // The blocks of an uncertain include have not run, so nothing is expected of them.
+        if let Some(include) = &self.uncertain_include {
+            return include.is_in_unneeded_rescue;
+        }
+        let sections = &self.inherited.sections;
+        self.run.mode.predicts_apply()
+            && sections.iter().any(|section| section.part == SectionKind::Rescue)
+            && !self.run.progress.may_rescue(self.host, sections)
+    }
+
+    /// Lists what a task in an unneeded `rescue` would do.
+    fn list_fallback(&self, items: &[TaskOutcome]) {
+        for item in items {
+            let mut item = item.clone();
+            item.suppress_changes();
+            for UnreportedChange { change, delegate, .. } in item.redacted_unreported() {
+                let (task, host) = (self.task_info.clone(), self.host.to_owned());
+                self.run.observer.notice(&Notice::Rescue { task, host, delegate, change });
+            }
+        }
     }
 
     /// Reports a task that the plan does not reach, so that it is listed in the plan.

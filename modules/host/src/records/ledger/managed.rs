@@ -69,6 +69,15 @@ impl Host {
             && tasks_claiming(&ledger, &path).any(|task| task.module == module))
     }
 
+    /// Returns true if the task with this ID has removed a path in an earlier apply. A ledger that
+    /// cannot be read proves nothing.
+    pub fn has_task_removed(&self, task_id: &str, path: &Path) -> bool {
+        let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        read_ledger().is_ok_and(|ledger| {
+            tasks_claiming(&ledger, &path).any(|task| task.has_removed && task.task_id == task_id)
+        })
+    }
+
     /// Returns the names of the units that tasks of any project declare.
     pub(crate) fn managed_units(&self) -> Result<IndexSet<String>, ModuleError> {
         let ledger = read_ledger()?;

@@ -430,6 +430,8 @@ fn build_task_record(
     if declaration.failed {
         task.status = TaskStatus::Skipped(run.to_owned());
     }
+    task.has_removed = declaration.changed && declaration.findings.iter().any(|it| it.absent)
+        || predecessor.is_some_and(|it| it.has_removed);
     let Some(predecessor) = predecessor else { return task };
     task.first_run.clone_from(&predecessor.first_run);
     if task.source.stage.is_none() {

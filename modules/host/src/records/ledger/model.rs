@@ -385,6 +385,9 @@ pub(super) struct TaskRecord {
     /// The run in which it last changed something.
     #[serde(rename = "set")]
     pub(super) last_changing_run: String,
+    /// True if it has ever removed something.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(super) has_removed: bool,
     pub(super) status: TaskStatus,
     /// The repository clone that the task was applied from; see `Run::clone`.
     #[serde(skip_serializing_if = "is_default")]

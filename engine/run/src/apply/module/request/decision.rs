@@ -123,6 +123,8 @@ impl<'a> ModuleCall<'a> {
                 && !is_only_checked
                 && (!modules::registry::is_read_only(module) || self.may_enable_skipped_task())
                 && !traits.returns_temporary_path,
+            reports_resolutions: matches!(mode, Mode::Plan { .. })
+                && ctx.call_log().is_some_and(|log| !log.is_only_displayed()),
             placeholder_cause: placeholder_cause.map(|cause| cause.reveal().to_string()),
             is_only_checked,
             is_before_any_change: !ctx.run.mode.is_apply()

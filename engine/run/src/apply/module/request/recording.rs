@@ -11,9 +11,11 @@ use crate::apply::run::records::journal::StepReservation;
 use crate::apply::run::records::undo::CHANGED_PASSWORD_REASON;
 use crate::vars::prediction::{Restriction, mark_result_as_predicted};
 use language::diagnostic::{Kind, Result};
+use plan::resolutions::Resolved;
 use protocol::change::{Action, Change};
 use protocol::value::Value;
 use protocol::wire::{Request, Response, Status};
+use transport::ConnectionKind;
 
 impl ModuleCall<'_> {
     /// Returns what the apply needs to recheck a planned request, if it will.
@@ -36,8 +38,28 @@ impl ModuleCall<'_> {
                 is_hidden: scope.hidden,
                 redactor: decisions.redactor.clone(),
                 baseline: Vec::new(),
+                resolutions: Vec::new(),
             })
         })
+    }
+
+    /// Binds the plan to what the call's names stand for.
+    pub(super) fn record_resolutions(&self, decisions: &Decisions<'_>, response: &mut Response) {
+        let ModuleCall { ctx, scope, target, .. } = *self;
+        let Some(log) = ctx.call_log() else { return };
+        if response.interrupted_state.is_some() {
+            log.resolutions.mark_begun(ctx.host);
+        }
+        // CI plans and applies on different runners.
+        let is_controller = target.connection.kind == ConnectionKind::Local;
+        response.resolutions.retain(|(subject, _)| !is_controller || subject.path().is_some());
+        for (subject, resolution) in response.resolutions.iter().cloned() {
+            let is_secret = subject
+                .path()
+                .is_some_and(|path| scope.hidden || decisions.redactor.redact_text(path) != path);
+            let resolved = Resolved { task: ctx.task_info.clone(), resolution, is_secret };
+            log.resolutions.record(ctx.host, ctx.run.machine_of(target), subject, resolved);
+        }
     }
 
     /// Keeps a call for the recheck, unless its outcome depends on what the apply does first.
@@ -49,7 +71,8 @@ impl ModuleCall<'_> {
         if let Some((call, baseline)) = call.zip(response.present_changes.take())
             && matches!(response.status, Status::Done | Status::Skipped)
         {
-            Box::pin(self.ctx.run.watch_call(WatchedCall { baseline, ..*call })).await;
+            let resolutions = std::mem::take(&mut response.resolutions);
+            Box::pin(self.ctx.run.watch_call(WatchedCall { baseline, resolutions, ..*call })).await;
         }
     }
 

@@ -225,6 +225,7 @@ async fn expand_possible_include(
     let mut may_set = ctx.mark_variables_unknown(may_set);
     let uncertain_include = Arc::new(UncertainInclude {
         name,
+        is_in_unneeded_rescue: ctx.is_in_unneeded_rescue(),
         key: request.key.clone(),
         parent: ctx.uncertain_include.clone(),
         conditions: offline::possible_include_conditions(ctx, request),

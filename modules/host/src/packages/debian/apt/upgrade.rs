@@ -22,10 +22,28 @@ impl Packages<'_> {
         self.run_system_wide(&args, options)
     }
 
-    /// Removes packages that are no longer needed.
-    pub fn autoremove_apt(&mut self, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
+    /// Removes packages that are no longer needed. If that `is_optional`, the apply of a reviewed plan
+    /// leaves them if the plan does not list them, because a refusal would stop the host halfway.
+    pub fn autoremove_apt(
+        &mut self,
+        options: &AptOptions,
+        is_optional: bool,
+    ) -> Result<Option<Output>, ModuleError> {
         let mut args = vec!["autoremove".to_string()];
         args.extend(options.purge.then(|| "--purge".to_string()));
+        if is_optional && self.host.is_held_to_plan() {
+            let simulation = self.simulation_command(options, &["autoremove"])?;
+            let steps = parse_simulation(&self.predict_apt(&simulation)?.stdout_text());
+            let names = steps.iter().map(|step| step.to_change(None).name);
+            let unlisted: Vec<String> = names.filter(|name| self.host.plan_omits(name)).collect();
+            if !unlisted.is_empty() {
+                self.host.warn(format!(
+                    "`autoremove` was skipped, because the plan does not list the removal of {}",
+                    unlisted.join(", ")
+                ));
+                return Ok(None);
+            }
+        }
         self.run_system_wide(&args, options)
     }
 
