@@ -403,7 +403,13 @@ pub enum Notice {
     SkippedProgram { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
     /// In a plan: a task in the `rescue` of a block that is expected to succeed.
     #[expect(missing_docs, reason = "the names are self-explanatory")]
-    Rescue { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },
+    Rescue {
+        task: Arc<TaskInfo>,
+        host: String,
+        delegate: Option<String>,
+        change: Change,
+        rescue: crate::unreported::Rescue,
+    },
     /// In a plan: the target of a removal is missing, but an earlier step may create it.
     #[expect(missing_docs, reason = "the names are self-explanatory")]
     PossibleRemoval { task: Arc<TaskInfo>, host: String, delegate: Option<String>, change: Change },

@@ -145,9 +145,11 @@ impl Observer for Recorder {
                 let action = UnreportedAction { is_skipped: true, is_possible_removal, ..action };
                 lock(&self.0).unreported.add(host, action);
             }
-            Notice::Rescue { task, host, delegate, change } => {
+            Notice::Rescue { task, host, delegate, change, rescue } => {
                 let action = UnreportedAction::of(task, delegate.as_deref(), change, true);
-                lock(&self.0).unreported.add(host, UnreportedAction { is_rescue: true, ..action });
+                lock(&self.0)
+                    .unreported
+                    .add(host, UnreportedAction { rescue: Some(*rescue), ..action });
             }
             Notice::PossibleRemoval { task, host, delegate, change } => {
                 let action = UnreportedAction::of(task, delegate.as_deref(), change, false);

@@ -1,6 +1,6 @@
 //! Checks a plan against `--fail-on` and against the protected resources of its hosts.
 
-use crate::unreported::Unreported;
+use crate::unreported::{Rescue, Unreported};
 use crate::{HostResult, Plan, PlannedChange, PlannedResult};
 use indexmap::{IndexMap, IndexSet};
 use language::printable::truncated_value;
@@ -55,6 +55,12 @@ impl ChangeClass {
             ChangeClass::Run => "run",
             ChangeClass::Unknown => "unknown",
         }
+    }
+
+    /// Returns true if hosts refuse such a change during the apply. The other classes are only checked
+    /// against the plan.
+    pub fn is_enforced_by_hosts(self) -> bool {
+        matches!(self, ChangeClass::Remove | ChangeClass::Replace)
     }
 
     /// Returns true if a change may belong to this class. `change` is `None` for a result that is
@@ -150,9 +156,13 @@ pub fn check_class(plan: &Plan, unreported: &[Unreported], class: ChangeClass) -
         }
     }
     // These are not pending changes, but they do run.
-    let programs = unreported.iter().filter(|entry| !entry.action.is_possible_removal);
-    for Unreported { action, hosts } in programs.filter(|_| class == ChangeClass::Run) {
-        let violation = format!("run {} {}", action.kind, shorten_name(&action.name));
+    let is_included = |entry: &&Unreported| match entry.action.rescue {
+        Some(rescue) => rescue == Rescue::OfChange && !class.is_enforced_by_hosts(),
+        None => class == ChangeClass::Run && !entry.action.is_possible_removal,
+    };
+    for Unreported { action, hosts } in unreported.iter().filter(is_included) {
+        let verb = if action.rescue.is_some() { "rescue with" } else { "run" };
+        let violation = format!("{verb} {} {}", action.kind, shorten_name(&action.name));
         violations
             .entry(violation)
             .or_default()

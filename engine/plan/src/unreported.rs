@@ -36,15 +36,25 @@ pub struct UnreportedAction {
     /// True if the task removes this resource, although it is skipped or the resource is missing.
     #[serde(default, rename = "possible_removal", skip_serializing_if = "std::ops::Not::not")]
     pub is_possible_removal: bool,
-    /// True if the task is in the `rescue` of a block that the plan expects to succeed.
-    #[serde(default, rename = "rescue", skip_serializing_if = "std::ops::Not::not")]
-    pub is_rescue: bool,
+    /// Set if the task is in the `rescue` of a block that the plan expects to succeed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rescue: Option<Rescue>,
+}
+
+/// What a `rescue` protects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Rescue {
+    /// A block with pending changes. Rules judge the `rescue` with those changes.
+    OfChange,
+    /// A block with nothing to do. Rules pass the plan, and apply to the `rescue` if it is reached.
+    OfIdleBlock,
 }
 
 impl UnreportedAction {
     /// Returns false if the action needs something that the plan does not expect.
     pub fn is_expected(&self) -> bool {
-        !(self.is_skipped || self.is_possible_removal || self.is_rescue)
+        !(self.is_skipped || self.is_possible_removal || self.rescue.is_some())
     }
 
     /// Describes a task's action. `unknown` is true if it is known only after apply.
@@ -65,7 +75,7 @@ impl UnreportedAction {
             is_handler: task.handler,
             is_skipped: false,
             is_possible_removal: false,
-            is_rescue: false,
+            rescue: None,
         }
     }
 }

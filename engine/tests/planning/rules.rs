@@ -284,3 +284,19 @@ fn playbooks_and_facts_cannot_lift_the_need_for_a_plan() {
         assert!(output.contains(message) && is_untouched(&project), "{attempt}\n{output}");
     }
 }
+
+#[test]
+fn a_rescue_does_not_get_past_fail_on() {
+    let with_block =
+        |task: &str| project("", &[&format!("{{block: [{task}], rescue: [{CREATE_MARKER}]}}")]);
+    let pending = with_block("file: {path: data, mode: '0701'}");
+    assert!(
+        pending
+            .run(EXIT_REJECTED, "plan -i hosts.yaml --fail-on create")
+            .contains("rescue with copy")
+    );
+    let idle = with_block("file: {path: data/old/precious, state: file}");
+    idle.run(0, "plan -i hosts.yaml --fail-on create --out plan.json");
+    idle.run(5, "apply plan.json --policy rm\tdata/old/precious");
+    assert!(!idle.path("marker").exists());
+}

@@ -38,7 +38,7 @@ pub struct Guard {
     unknown_hosts: UnknownHosts,
     /// True if no task may use a grant of its declared state.
     is_strict: bool,
-    allowance_uses: Mutex<Vec<AllowanceUse>>,
+    allowance_uses: Mutex<indexmap::IndexSet<AllowanceUse>>,
     confirm: Option<Confirm>,
     /// Called with each host that must stop.
     on_deviation: OnceLock<OnDeviation>,
@@ -71,7 +71,7 @@ struct HostState {
 }
 
 /// A change that the plan did not list, but allowed.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct AllowanceUse {
     /// The host.
     pub host: String,
@@ -152,7 +152,7 @@ impl Guard {
 
     /// Returns the changes that were made although the plan did not list them.
     pub fn allowance_uses(&self) -> Vec<AllowanceUse> {
-        lock(&self.allowance_uses).clone()
+        lock(&self.allowance_uses).iter().cloned().collect()
     }
 
     /// Returns the saved plan that the run is checked against.
@@ -518,7 +518,7 @@ impl Guard {
         let state = hosts.entry(host.to_owned()).or_default();
         state.running.remove(&task.id);
         state.has_run_rescue |= result.status != Status::Skipped
-            && self.planned_actions(task, &task.path, host).any(|action| action.is_rescue);
+            && self.planned_actions(task, &task.path, host).any(|action| action.rescue.is_some());
         let keys = self.reviewed_keys(task, host, state);
         let calls = keys.iter().flat_map(|key| self.planned_calls(task, key, host));
         if calls.map(|call| call.grant).max() == Some(Grant::UnlistedTasks) {

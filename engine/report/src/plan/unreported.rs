@@ -34,7 +34,7 @@ fn sections(entries: &[Unreported]) -> Vec<(&'static str, Vec<&Unreported>)> {
     let all = [
         (HEADING, select(UnreportedAction::is_expected)),
         (SKIPPED_HEADING, select(|action| action.is_skipped)),
-        (RESCUE_HEADING, select(|action| action.is_rescue)),
+        (RESCUE_HEADING, select(|action| action.rescue.is_some())),
     ];
     all.into_iter().filter(|(_, entries)| !entries.is_empty()).collect()
 }
@@ -81,7 +81,7 @@ pub(super) fn split(
 pub(super) fn count(entries: &[Unreported]) -> Option<String> {
     let skipped = entries.iter().filter(|entry| entry.action.is_skipped).count();
     let quiet = entries.iter().filter(|entry| entry.action.is_expected()).count();
-    let rescues = entries.iter().filter(|entry| entry.action.is_rescue).count();
+    let rescues = entries.iter().filter(|entry| entry.action.rescue.is_some()).count();
     let counts = [
         (quiet, "read-only command", ""),
         (skipped, "skipped step", " that may still run"),

@@ -182,7 +182,8 @@ async fn run_and_commit(
     if !run.mode.is_apply() && !is_observed && unknown::may_fail(&outcome) {
         run.progress.mark_failure_uncertain(host, &step.context.sections);
     } else if run.mode.predicts_apply() && status != Status::Skipped {
-        run.progress.record_task_in_blocks(host, &step.context.sections);
+        let has_changes = !is_observed && !outcome.changes.is_empty();
+        run.progress.record_task_in_blocks(host, &step.context.sections, has_changes);
     }
     if run.mode.is_plan() {
         let assigned = outcome.assignments.iter().map(|(name, _)| name);

@@ -13,7 +13,7 @@ use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING
 use plan::Recorder;
 use plan::compare::Guard;
 use plan::event::{Observer, Observers};
-use plan::rules::ChangeClass;
+use plan::unreported::Rescue;
 use report::live::ProgressDisplay;
 use report::plan::html::Timeline;
 use report::plan::{no_ops, text};
@@ -38,10 +38,12 @@ impl Apply {
         let approval_and_fail_on =
             reviewed.as_ref().map(|reviewed| (reviewed.approval, reviewed.fail_on.clone()));
         let guard = reviewed.map(|reviewed| {
-            let ApprovedPlan { plan, unreported, calls, approval: consent, fail_on } = reviewed;
-            // Hosts enforce the destructive classes. The others were only checked against the plan.
-            let is_strict = session.is_strict()
-                || fail_on.iter().any(|c| !matches!(c, ChangeClass::Remove | ChangeClass::Replace));
+            let ApprovedPlan { plan, mut unreported, calls, approval: consent, fail_on } = reviewed;
+            let has_unenforced_rule = fail_on.iter().any(|class| !class.is_enforced_by_hosts());
+            let is_strict = session.is_strict() || has_unenforced_rule;
+            if has_unenforced_rule {
+                unreported.retain(|entry| entry.action.rescue != Some(Rescue::OfIdleBlock));
+            }
             let is_interactive = consent == Approval::Confirmed;
             if consent != Approval::Saved {
                 // These warnings were already shown with the plan.

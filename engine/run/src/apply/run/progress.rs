@@ -34,6 +34,8 @@ struct BlockState {
     may_fail: bool,
     /// True if the plan has reached one of the block's tasks. Any task can fail in the apply.
     has_started: bool,
+    /// True if the plan has changes in the block.
+    has_changes: bool,
     /// In a plan, the variables that the block's tasks set.
     variables: BTreeSet<String>,
     rescue_failed: bool,
@@ -178,12 +180,29 @@ impl Progress {
     }
 
     /// Records that the plan has a task in these sections, which is expected to succeed.
-    pub(crate) fn record_task_in_blocks(&self, host: &str, sections: &[Section]) {
+    pub(crate) fn record_task_in_blocks(
+        &self,
+        host: &str,
+        sections: &[Section],
+        has_changes: bool,
+    ) {
         self.with_host(host, |h| {
             for section in sections.iter().filter(|s| s.part == SectionKind::Body && s.rescues) {
-                h.blocks.entry(section.block).or_default().has_started = true;
+                let block = h.blocks.entry(section.block).or_default();
+                block.has_started = true;
+                block.has_changes |= has_changes;
             }
         });
+    }
+
+    /// Returns true if these sections rescue a block in which the plan has changes.
+    pub(crate) fn rescues_change(&self, host: &str, sections: &[Section]) -> bool {
+        self.with_host(host, |h| {
+            let rescues = sections.iter().filter(|section| section.part == SectionKind::Rescue);
+            rescues
+                .filter_map(|section| h.blocks.get(&section.block))
+                .any(|block| block.has_changes)
+        })
     }
 
     /// Returns true if a plan cannot predict whether the host reaches a step in a `rescue`.

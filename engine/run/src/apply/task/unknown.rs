@@ -19,6 +19,7 @@ use crate::vars::{HostScope, UncertainNames};
 use language::template::Condition;
 use language::yaml::Data;
 use plan::event::{Changed, Event, Notice, Status};
+use plan::unreported::Rescue;
 use playbook::controller_actions;
 use playbook::controller_actions::Trait;
 use protocol::change::Change;
@@ -293,7 +294,7 @@ impl TaskContext<'_> {
         }
         self.record_calls(&outcome);
         if is_fallback {
-            self.run.progress.record_task_in_blocks(self.host, &self.inherited.sections);
+            self.run.progress.record_task_in_blocks(self.host, &self.inherited.sections, false);
         }
         let assigned = may_set.iter().filter_map(|(names, _)| match names {
             UncertainNames::Set(name) => Some(name),
@@ -336,12 +337,17 @@ impl TaskContext<'_> {
 
     /// Lists what a task in an unneeded `rescue` would do.
     fn list_fallback(&self, items: &[TaskOutcome]) {
+        let rescue = if self.run.progress.rescues_change(self.host, &self.inherited.sections) {
+            Rescue::OfChange
+        } else {
+            Rescue::OfIdleBlock
+        };
         for item in items {
             let mut item = item.clone();
             item.suppress_changes();
             for UnreportedChange { change, delegate, .. } in item.redacted_unreported() {
                 let (task, host) = (self.task_info.clone(), self.host.to_owned());
-                self.run.observer.notice(&Notice::Rescue { task, host, delegate, change });
+                self.run.observer.notice(&Notice::Rescue { task, host, delegate, change, rescue });
             }
         }
     }
