@@ -20,7 +20,7 @@ const SITE: &str = r#"
 "#;
 
 /// Runs `engine` on 30 hosts, three of which refuse connections, and returns the output with
-/// durations masked.
+/// durations and the run ID masked.
 fn engine(args: &[&str]) -> String {
     let directory = tempfile::tempdir().unwrap();
     let host = |number: usize| match number % 10 {
@@ -37,6 +37,7 @@ fn engine(args: &[&str]) -> String {
     let printed = [output.stdout, output.stderr].concat();
     let printed = replace_owner("root", &String::from_utf8_lossy(&printed))
         .replace(&directory.path().display().to_string(), "[folder]");
+    let printed = regex::Regex::new(r"Run \d{8}T\S+").unwrap().replace(&printed, "Run [id]");
     regex::Regex::new(r"\b\d+\.\ds").unwrap().replace_all(&printed, "[time]").into_owned()
 }
 
