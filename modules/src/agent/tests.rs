@@ -399,6 +399,10 @@ fn plan_continues_in_another_agent() {
         Some(&Value::Null),
         "a task set aside sees the host"
     );
+    let line = Map::from_iter([("line".into(), "true".into())]);
+    let probe = Request::for_module(7, "sh", line, Mode::ApplyDuringPlan, Permission::ReadOnly);
+    two.send(&ToAgent::Run(Box::new(probe)));
+    assert!(matches!(two.receive_response().status, Status::Refused), "it is not yet its turn");
     two.send_task("read", &[("path", &path)], false, 0);
     assert_eq!(
         two.receive_response().returns.get("content"),

@@ -172,6 +172,9 @@ pub(super) fn execute_request(
             host.take_declared_resources(),
             host.take_tracked(),
         ));
+        if let Some(plan) = suspended_plan {
+            host.restore_plan(plan);
+        }
         return (Response { id, status: Status::Refused, ..Response::default() }, Vec::new());
     }
     // The command has run on the host as it is now, but the apply will run it after the planned
