@@ -1,7 +1,7 @@
 //! Sandboxes that the kernel enforces, with Landlock and seccomp.
 //!
 //! - [`confine`] restricts the calling thread, for `engine diff`.
-//! - [`observe`] runs a command that may only read, and records what it reads, for `--observe`.
+//! - [`observe`] runs a command that may only read, and records what it reads, for plans.
 
 mod hindrance;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
@@ -21,6 +21,8 @@ use std::time::Duration;
 pub const SYSTEMD_STATE: &str = "/run/systemd/units";
 /// Stands in [`Observation::reads`] for the kernel's interfaces, addresses and routes.
 pub const NETWORK_STATE: &str = "/sys/class/net";
+/// Stands in [`Observation::reads`] for the kernel's firewall rules.
+pub const FIREWALL_STATE: &str = "/sys/module/nf_tables";
 
 /// How a command is observed.
 #[derive(Debug, Clone)]

@@ -5,7 +5,7 @@
 use super::paths::{OTHER_PROCESS, Reads, Target};
 use super::queries::{self, Query, SYSTEMD_SOCKETS};
 use super::tracee::{SystemCall, Tracee};
-use crate::{Access, Hindrance, NETWORK_STATE, SYSTEMD_STATE};
+use crate::{Access, FIREWALL_STATE, Hindrance, NETWORK_STATE, SYSTEMD_STATE};
 use libc::*;
 use std::ffi::CString;
 use std::io::Read;
@@ -92,9 +92,13 @@ impl Policy {
             // These affect only the process and its own sockets. Landlock refuses to bind to a path.
             (_, SYS_setsockopt | SYS_bind | SYS_capset, _) => return Ok(Verdict::Continue),
             // systemctl checks for a chroot, which only root may do.
-            (Query::Systemd | Query::Settings(_), ..) if hindrance == OTHER_PROCESS => {
+            (Query::Systemd | Query::Settings(_) | Query::RunLevel, ..)
+                if hindrance == OTHER_PROCESS =>
+            {
                 return fail(EACCES);
             }
+            // The C library locks the login records. A real lock would block logins.
+            (Query::RunLevel, SYS_fcntl, _) => return Ok(Verdict::Return(0)),
             (Query::Systemd | Query::Settings(_), SYS_connect, Hindrance::Connection(path))
                 if SYSTEMD_SOCKETS.iter().any(|socket| path == Path::new(socket)) =>
             {
@@ -109,6 +113,13 @@ impl Policy {
                 if (family, protocol) == (AF_NETLINK, NETLINK_ROUTE) =>
             {
                 NETWORK_STATE
+            }
+            // Rules name interfaces by their numbers, which only the routing family resolves.
+            (Query::Firewall, SYS_socket, _)
+                if family == AF_NETLINK
+                    && [NETLINK_NETFILTER, NETLINK_ROUTE].contains(&protocol) =>
+            {
+                FIREWALL_STATE
             }
             _ => return Err(hindrance),
         };
