@@ -14,6 +14,7 @@ use crate::review::Review;
 use crate::rules::{ChangeClass, Verdict};
 use crate::unreported::Unreported;
 use crate::{Plan, Totals};
+use crate::{PlannedResult, PlannedTask};
 use drift::Position;
 pub use file::is_saved_plan;
 use indexmap::IndexMap;
@@ -81,6 +82,12 @@ pub struct PlanDocument {
     /// True if the plan was made with `--observe`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_observed: bool,
+    /// True if it has run only the registered commands with `changed_when: false` in the sandbox.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_queries: bool,
+    /// True if answers that may change have decided its conditions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub expects_answers: bool,
     /// The ansible-core version whose rules the plan was made with, unless it is the default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ansible_core: Option<String>,
@@ -90,6 +97,10 @@ pub struct PlanDocument {
     /// What the plan's names stood for. `None` if the plan does not record that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resolutions: Option<crate::resolutions::SavedResolutions>,
+    /// The paths of the tasks whose commands run in every apply, with the hosts on which the last apply
+    /// ran the same ones.
+    #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    pub routine: std::collections::BTreeMap<String, BTreeSet<String>>,
     /// The registered results that the unknown tasks wait for.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub causes: BTreeSet<Cause>,
@@ -171,6 +182,22 @@ impl PlanDocument {
     /// Returns the actions that tasks perform without reporting a change.
     pub fn unreported(&self) -> &[Unreported] {
         self.unreported.as_deref().unwrap_or_default()
+    }
+
+    /// Returns true if a task's result on a host is only commands that run in every apply.
+    pub fn is_routine(&self, task: &PlannedTask, host: &str) -> bool {
+        let is_certain = |row: &PlannedResult| !row.failed && !row.is_unknown();
+        !task.handler
+            && self.routine.get(&*task.path).is_some_and(|hosts| hosts.contains(host))
+            && task.hosts.get(host).is_some_and(is_certain)
+    }
+
+    /// Returns true if an unreported action runs in every apply, on all its hosts.
+    pub fn is_routine_action(&self, Unreported { action, hosts }: &Unreported) -> bool {
+        let runs_on_all = |routine: &BTreeSet<String>| hosts.iter().all(|it| routine.contains(it));
+        !action.is_handler
+            && !action.unknown
+            && self.routine.get(&action.path).is_some_and(runs_on_all)
     }
 
     /// Returns the lines that state what an apply may change beyond the listed changes, if anything.

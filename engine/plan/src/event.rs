@@ -397,6 +397,8 @@ pub enum Notice {
         change: Change,
         /// True if whether the task runs, or its arguments, are known only after apply.
         unknown: bool,
+        /// True if a change causes it.
+        is_triggered: bool,
     },
     /// In a plan: a program or removal is skipped because of a result that an earlier step may change.
     #[expect(missing_docs, reason = "the names are self-explanatory")]

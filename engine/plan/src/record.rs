@@ -135,8 +135,9 @@ impl Observer for Recorder {
 
     fn notice(&self, notice: &Notice) {
         match notice {
-            Notice::Unreported { task, host, delegate, change, unknown } => {
+            Notice::Unreported { task, host, delegate, change, unknown, is_triggered } => {
                 let action = UnreportedAction::of(task, delegate.as_deref(), change, *unknown);
+                let action = UnreportedAction { is_triggered: *is_triggered, ..action };
                 lock(&self.0).unreported.add(host, action);
             }
             Notice::SkippedProgram { task, host, delegate, change } => {

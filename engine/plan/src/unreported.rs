@@ -5,7 +5,8 @@
 
 use crate::event::TaskInfo;
 use indexmap::IndexMap;
-use protocol::change::Change;
+use protocol::change::{Change, Field};
+use protocol::value::Value;
 use serde::{Deserialize, Serialize};
 
 /// One action that a task takes without reporting a change.
@@ -21,6 +22,12 @@ pub struct UnreportedAction {
     pub kind: String,
     /// The command line or resource.
     pub name: String,
+    /// For a request or a Python module, its loop item and its arguments. It is only displayed.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub details: String,
+    /// True if a change causes it: it is a handler, or has a condition such as `result is changed`.
+    #[serde(default, rename = "triggered", skip_serializing_if = "std::ops::Not::not")]
+    pub is_triggered: bool,
     /// True if whether the task runs, or its arguments, are known only after apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unknown: bool,
@@ -70,6 +77,8 @@ impl UnreportedAction {
             path: task.path.to_string(),
             kind: change.kind.to_string(),
             name: change.name.clone(),
+            details: describe_arguments(&change.fields),
+            is_triggered: false,
             unknown,
             delegate: delegate.map(str::to_owned),
             is_handler: task.handler,
@@ -77,6 +86,23 @@ impl UnreportedAction {
             is_possible_removal: false,
             rescue: None,
         }
+    }
+}
+
+/// The field in which a change that a Python module reports has the module's arguments, as text.
+pub const GIVEN_FIELD: &str = "given";
+
+/// Returns a call's arguments as one line, such as `name web, port 80`.
+pub fn describe_arguments(arguments: &[Field]) -> String {
+    let describe = |field: &Field| format!("{} {}", field.name, describe_value(&field.after));
+    Vec::from_iter(arguments.iter().map(describe)).join(", ")
+}
+
+/// Returns a value in a playbook's syntax, without secrets.
+pub fn describe_value(value: &Value) -> String {
+    match value.redacted() {
+        value @ (Value::Bool(_) | Value::List(_) | Value::Map(_)) => value.to_json().to_string(),
+        value => value.to_string(),
     }
 }
 

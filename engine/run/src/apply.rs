@@ -40,7 +40,7 @@ pub use run::batch::prompts::{PromptFn, Prompts};
 pub use run::confirmation::StepConfirmation;
 pub use run::destroy::DestroyScope;
 pub use run::mode::Mode;
-pub use run::options::{CommandLine, PruneSettings, ReviewedPlan, RunOptions};
+pub use run::options::{CommandLine, Observation, PruneSettings, ReviewedPlan, RunOptions};
 pub use run::progress::{HostExit, Progress};
 pub use run::pruning::{PruneDecision, PruneSelection};
 pub use run::records::ledger::RunId;

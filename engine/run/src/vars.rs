@@ -2,6 +2,7 @@
 
 mod cache;
 mod context;
+mod expectations;
 pub mod fact_names;
 mod facts;
 mod guesses;
@@ -474,11 +475,15 @@ impl Fleet {
         origin: String,
     ) {
         let variables = self.host_variables(host);
-        if let UncertainNames::Set(name) = &names
+        if let UncertainNames::Set(name) | UncertainNames::Unexpected(name) = &names
             && let Some(value) = write(&variables.set).get_mut(name.as_str())
         {
             // The variable exists either way, but its value is uncertain.
-            *value = Value::unknown(format!("{name}, {origin}"));
+            let label = format!("{name}, {origin}");
+            *value = match names {
+                UncertainNames::Unexpected(_) => Value::expected(label, value.clone()),
+                _ => Value::unknown(label),
+            };
         } else {
             write(&variables.open).add(names, origin);
         }

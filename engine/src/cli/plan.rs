@@ -266,7 +266,7 @@ impl Plan {
             Ok(document)
         })?;
         let plan = &document.plan;
-        let may_observe = !session.observes() && run.progress.has_observable_command();
+        let may_observe = run.progress.has_observable_command();
         if session.verbosity > 0 && may_observe && has_unknowns(plan) {
             eprint(OBSERVE_HINT);
         }
@@ -305,9 +305,9 @@ fn warn_drift_is_not_separated(errors: Vec<Diagnostic>) {
     }
 }
 
-const OBSERVE_HINT: &str = "hint: this plan did not run the commands with `changed_when: false`. To \
-    use their results, set `check_mode: false` on them, or add `--observe`, which runs them in a \
-    read-only sandbox.\n";
+const OBSERVE_HINT: &str = "hint: this plan did not run every registered command. To use a \
+    command's result, set `changed_when: false` on it, or add `--observe`. It then runs in a read-only \
+    sandbox.\n";
 
 /// Returns true if a task or a value in the plan is known only after apply.
 fn has_unknowns(plan: &plan::Plan) -> bool {
@@ -339,7 +339,9 @@ pub(super) fn saved_message(path: &Path, document: &PlanDocument) -> String {
         format!(
             "Saved, but the plan is incomplete: {command} makes only the changes above, and skips the unreachable hosts.\n"
         )
-    } else if document.allowance().is_some() {
+    } else if document.allowance().is_some()
+        || document.unreported().iter().any(|entry| entry.action.rescue.is_some())
+    {
         format!("Saved: {command} does no more than this.\n")
     } else {
         format!("Saved: {command} does exactly this.\n")
@@ -383,6 +385,7 @@ pub(super) fn run_plan<T>(
     let show_result = outcome.and_then(|()| {
         let mut document = PlanDocument::new(plan);
         (document.unreported, document.commits) = (Some(recorder.take_unreported()), commits);
+        document.routine = run.routine_tasks();
         show(document)
     });
     eprint(&progress.failure_report());

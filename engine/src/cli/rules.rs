@@ -195,12 +195,12 @@ pub(super) fn destructive_test_violation(host: &str, rules: &HostRules) -> Optio
 
 /// Adds to a new plan what its session knows: its calls, its settings and the groups of its hosts.
 pub(super) fn annotate(session: &Session, document: &mut PlanDocument) {
+    session.record_observation(document);
     let plan = &document.plan;
     let (inventory, _) = session.inventory_and_limit();
     let planned: HashSet<&str> = plan.hosts().into_iter().chain(plan.delegates()).collect();
     document.prune_only.clone_from(&session.prune_selection().only);
     document.prune_except.clone_from(&session.prune_selection().except);
-    document.is_observed = session.observes();
     document.ansible_core = language::core_version::description();
     document.calls = session.take_calls();
     document.resolutions = session.call_log().and_then(|log| log.saved_resolutions());

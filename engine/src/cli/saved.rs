@@ -285,7 +285,7 @@ pub(super) fn validate(
     session.set_strict(true);
     session.set_fingerprinter(fingerprinter);
     session.set_strict(is_strict);
-    session.set_observes(saved.is_observed);
+    session.restore_observation(&saved);
     session.enable_rechecks();
     if resumes {
         session.enable_resume();

@@ -6,7 +6,8 @@ pub(super) const REFUSED: &str = "was stopped before a change that is not in the
 pub(super) const ALLOWED: &str = "Not in the plan, but needed after";
 
 /// Makes `probe.rc` and `probe.stdout` unknown in a plan.
-pub(super) const PROBE: &str = "\n    - {command: echo x, register: probe, changed_when: false}";
+/// Its result is unknown, because only a literal `changed_when: false` makes a plan run it.
+pub(super) const PROBE: &str = "\n    - {command: echo x, register: probe, changed_when: 1 > 2}";
 
 fn read(project: &Project, name: &str) -> String {
     project.lines(name).join("\n")

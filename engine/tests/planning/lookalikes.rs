@@ -77,7 +77,7 @@ fn a_missing_field_permits_nothing() {
         );
         project.write("which", "extra.yaml");
         project.write("extra.yaml", "- command: touch unlisted");
-        project.run(0, "plan --out plan.json");
+        project.run(0, "plan --no-observe --out plan.json");
         let mut plan: serde_json::Value =
             serde_json::from_str(&project.lines("plan.json").concat()).unwrap();
         plan.as_object_mut().unwrap().shift_remove(field).unwrap();

@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 const UNKNOWN: &str = "\"got (known after apply)\"";
 const UNAVAILABLE: &str = "this host cannot enforce the sandbox";
 
-fn has_sandbox() -> bool {
+pub(super) fn has_sandbox() -> bool {
     let result = sandbox::observe(std::process::Command::new("true"), &Default::default());
     !matches!(result, Err(sandbox::Hindrance::Unavailable(_)))
 }
@@ -147,7 +147,7 @@ fn a_converged_host_has_an_empty_plan() {
     project.run(0, "apply --yes");
     let plan = project.run(if has_sandbox() { 0 } else { 2 }, "plan --observe --detailed-exitcode");
     assert!(!plan.contains("--observe"), "{plan}");
-    assert_eq!(project.run(2, "plan -v --detailed-exitcode").matches("--observe").count(), 1);
+    project.run(2, "plan --no-observe --detailed-exitcode");
 }
 
 #[test]

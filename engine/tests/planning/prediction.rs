@@ -144,8 +144,8 @@ fn tasks_that_depend_on_a_failure_are_listed_and_run() {
     for tasks in [
         "{command: 'false', register: r, ignore_errors: true}\n    - {file: {path: cache, state: absent}, when: r is failed}",
         "{command: '{{ item }}', loop: ['false'], register: r, ignore_errors: true}\n    - {file: {path: cache, state: absent}, when: r.failed}",
-        "{block: [command: 'false'], rescue: [file: {path: cache, state: absent}]}",
-        "{block: [command: 'false'], rescue: [include_tasks: rollback.yaml]}",
+        "{block: [{command: 'false', changed_when: false}], rescue: [file: {path: cache, state: absent}]}",
+        "{block: [{command: 'false', changed_when: false}], rescue: [include_tasks: rollback.yaml]}",
         "{block: [{command: 'false', register: r}], rescue: [ping: ], always: [{file: {path: cache, state: absent}, when: r is failed}]}",
         "{block: [copy: {dest: cache, content: new}, command: 'false'], rescue: [{command: 'true', notify: h}]}
   handlers: [{name: h, file: {path: cache, state: absent}}]",

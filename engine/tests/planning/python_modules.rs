@@ -156,21 +156,28 @@ fn a_module_without_check_mode_is_not_started() {
 }
 
 #[test]
-fn a_module_that_will_run_shows_its_public_arguments() {
+fn a_module_shows_its_item_and_its_arguments_without_secrets() {
     let project = project(
         "
+    - setting: {path: size, value: small, pin: canary-1}
     - command: mkdir new
-    - setting: {path: new/colour, value: hunter2}
-    - {setting: {path: new/private, value: hunter2}, no_log: true}",
+    - setting: {path: 'new/{{ item.file }}', value: green, token: canary-2, pin: '{{ item.p | b64encode }}'}
+      loop: [{file: colour, team: web, p: canary-3, more: {password: canary-4}}]
+    - {setting: {path: new/private, value: canary-5}, no_log: true}
+    - {setting: {path: new/undiffed, value: canary-6}, diff: false}",
     );
+    let module = SETTING_MODULE.replace("token={}", "token={}, pin=dict(no_log=True)");
+    project.write("library/setting.py", module);
     let plan = project.run(0, "plan --out plan.json");
-    assert!(plan.contains("! module setting  path new/colour"), "{plan}");
+    for shown in ["path new/colour", "value green", r#""team":"web""#, "value small"] {
+        assert!(plan.contains(shown), "{shown}\n{plan}");
+    }
     let saved = project.lines("plan.json").concat();
-    for hidden in ["hunter2", "new/private"] {
+    for hidden in ["canary", "Y2FuYXJ5", "new/private"] {
         assert!(!plan.contains(hidden) && !saved.contains(hidden), "{plan}\n{saved}");
     }
     project.run(0, "apply plan.json");
-    assert_eq!(project.lines("new/colour"), ["hunter2"]);
+    assert_eq!(project.lines("new/colour"), ["green"]);
 }
 
 #[test]

@@ -49,15 +49,18 @@ impl Module {
         match attempt(host) {
             // The previous state is unknown, but the final state is known, so the plan can show it.
             Err(ModuleError::Unknown(why)) => {
-                let assumed_outcome = self
-                    .foresight
-                    .assumption()
-                    .and_then(|assumption| host.with_assumption(assumption, &attempt).ok());
-                assumed_outcome.ok_or(ModuleError::Unknown(why))
+                let assumption = self.foresight.assumption();
+                match assumption.map(|assumption| host.with_assumption(assumption, &attempt)) {
+                    Some(Err(ModuleError::Failed(failure))) if failure.is_invalid_argument() => {
+                        Err(ModuleError::Failed(failure))
+                    }
+                    assumed => assumed.and_then(Result::ok).ok_or(ModuleError::Unknown(why)),
+                }
             }
             // A read-only module may wait a long time for an unresponsive host, so do not run it twice.
             Err(ModuleError::Failed(failure))
-                if self.foresight != Foresight::Reads || self.effects == Effects::Local =>
+                if !failure.is_invalid_argument()
+                    && (self.foresight != Foresight::Reads || self.effects == Effects::Local) =>
             {
                 if host.reason_failure_is_uncertain(&attempt).is_none() {
                     return Err(ModuleError::Failed(failure));

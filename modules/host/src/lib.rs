@@ -194,8 +194,7 @@ struct TaskState {
     has_recorded_handlers: bool,
     /// Why they could not be written.
     notification_failure: Option<String>,
-    /// The paths at or below which an observed command was found to write.
-    observed_writes: Vec<PathBuf>,
+    observed: processes::observe::Findings,
     warnings: Vec<String>,
     /// Maps resolved symlink targets to the paths that the module requested.
     requested_paths: HashMap<PathBuf, PathBuf>,

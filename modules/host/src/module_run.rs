@@ -55,8 +55,10 @@ pub struct ModuleRun {
     pub streamed_request: Option<u64>,
     /// True in a plan with `--observe`.
     pub observes: bool,
-    /// True if the task's own command may be observed.
-    pub observes_command: bool,
+    /// Set if the task's own command may run in the sandbox.
+    pub observed_command: Option<Box<protocol::wire::ObservedCommand>>,
+    /// Asks the ledger whether a project has been applied. That is slow, so only a doubtful answer does.
+    pub was_applied: Option<fn(&protocol::ledger::TaskOwner) -> bool>,
     /// True for `changed_when: false`.
     pub is_declared_read_only: bool,
     /// The playbook's directory, if the task runs on the controller.

@@ -83,6 +83,8 @@ pub enum FailureCause {
     /// The command was not started, because only the operator can tell whether it has to run. The
     /// host stops, whatever `ignore_errors` and `rescue` say.
     NeedsDecision,
+    /// The task's own arguments are wrong, so no earlier step can prevent the failure.
+    InvalidArgument,
 }
 
 /// A value that could not be written.
@@ -102,6 +104,11 @@ impl Failure {
     pub fn caused_by(mut self, cause: FailureCause) -> Failure {
         self.cause = Some(cause);
         self
+    }
+
+    /// Returns true if the task's own arguments are wrong.
+    pub fn is_invalid_argument(&self) -> bool {
+        self.cause == Some(FailureCause::InvalidArgument)
     }
 
     /// Adds a hint on how to fix it.

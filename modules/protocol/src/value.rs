@@ -8,6 +8,7 @@ mod python;
 mod serialization;
 mod string;
 mod temporal;
+mod unknown;
 
 use crate::hash_map::IndexMap;
 use indexmap::Equivalent;
@@ -17,6 +18,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 pub use string::SharedStr;
 pub use temporal::{TemporalKind, TemporalValue};
+pub use unknown::UnknownValue;
 
 /// A dictionary in insertion order; `map.get("name")` looks a string key up without allocating.
 pub type Map = IndexMap<Value, Value>;
@@ -48,9 +50,8 @@ pub enum Value {
     List(Arc<Vec<Value>>),
     /// A dictionary.
     Map(Arc<Map>),
-    /// A value that exists only after apply. The string names what it depends on, such as
-    /// `result.stdout`.
-    Unknown(Arc<str>),
+    /// A value that exists only after apply.
+    Unknown(UnknownValue),
     /// A value that must never be shown: it comes from a vault or a `no_log` task.
     Secret(Arc<SecretValue>),
 }
@@ -96,7 +97,7 @@ impl Value {
 
     /// Creates a value that is known only after apply, named after what it depends on.
     pub fn unknown(what: impl AsRef<str>) -> Value {
-        Value::Unknown(Arc::from(what.as_ref()))
+        Value::Unknown(UnknownValue::new(what.as_ref(), None))
     }
 
     /// Creates a list value.
@@ -378,7 +379,7 @@ impl PartialEq for Value {
             (a @ (Value::Str(_) | Value::Temporal(_)), b) => a.as_str() == b.as_str(),
             (Value::List(a), Value::List(b)) => a == b,
             (Value::Map(a), Value::Map(b)) => a == b,
-            (Value::Unknown(a), Value::Unknown(b)) => a == b,
+            (Value::Unknown(a), Value::Unknown(b)) => **a == **b,
             (Value::Float(a), Value::Float(b)) => a.to_bits() == b.to_bits() || a == b,
             (a, b) => match (a.as_number(), b.as_number()) {
                 (Some(x), Some(y)) => x == y,
@@ -402,7 +403,7 @@ impl Value {
             (Value::BigInt(a), Value::BigInt(b)) => a == b,
             (Value::Str(a), Value::Str(b)) => a == b && a.is_verbatim() == b.is_verbatim(),
             (Value::Temporal(a), Value::Temporal(b)) => a == b,
-            (Value::Unknown(a), Value::Unknown(b)) => a == b,
+            (Value::Unknown(a), Value::Unknown(b)) => a.is_identical(b),
             (Value::List(a), Value::List(b)) => {
                 Arc::ptr_eq(a, b)
                     || a.len() == b.len() && a.iter().zip(b.iter()).all(|(a, b)| a.is_identical(b))
@@ -441,7 +442,7 @@ impl Hash for Value {
             Value::BigInt(digits) => digits.hash(state),
             Value::List(l) => l.hash(state),
             Value::Map(m) => m.len().hash(state),
-            Value::Unknown(what) => what.hash(state),
+            Value::Unknown(what) => (**what).hash(state),
             Value::Null | Value::Secret(_) => 0u8.hash(state),
             v => v.as_number().map(|x| if x == 0.0 { 0 } else { x.to_bits() }).hash(state),
         }

@@ -27,11 +27,11 @@ pub use live_output::{LiveOutput, OutputLines};
 pub use lock::{LockResponse, OrphanedAgent, RunIdentity};
 pub use request::{
     GuardedAttempt, Inspection, JobSettings, JournalStep, LedgerQuery, LockoutProtection, Mode,
-    Notifications, Operation, Permission, Planning, ProcessSettings, QueuePosition, Recording,
-    Request, RollbackTimer, Secrecy, Secrets, Session, call_digest,
+    Notifications, ObservedCommand, Operation, Permission, Planning, ProcessSettings,
+    QueuePosition, Recording, Request, RollbackTimer, Secrecy, Secrets, Session, call_digest,
 };
 pub use resolution::{FileSummary, Resolution, Subject};
-pub use response::{InterruptedStepState, Response, Status};
+pub use response::{InterruptedStepState, RESULT_KIND, Response, Status};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 

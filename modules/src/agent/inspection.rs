@@ -9,7 +9,7 @@ use host::{Host, ModuleRun};
 use protocol::change::{Action, Change, Field};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use protocol::wire::{Encoded, Inspection, Mode, Request, Response, Status};
+use protocol::wire::{Encoded, Inspection, Mode, Planning, RESULT_KIND, Request, Response, Status};
 use std::time::Duration;
 
 pub(super) fn answer(
@@ -32,6 +32,12 @@ pub(super) fn present_changes(
     request: &Request,
     timeout: Option<Duration>,
 ) -> Option<Vec<Change>> {
+    // The sandbox sees no planned change, so the answer of the request itself serves as the baseline.
+    let unobserved = request.planning.observed_command.is_some().then(|| {
+        let planning = Planning { observed_command: None, ..request.planning.clone() };
+        Request { planning, ..request.clone() }
+    });
+    let request = unobserved.as_ref().unwrap_or(request);
     let response = answer(find, host, request, &Inspection::PresentChanges, timeout);
     matches!(response.status, Status::Done).then_some(response.changes)
 }
@@ -54,6 +60,7 @@ fn inspect(
         has_secrets: request.secrecy.has_secrets,
         // A running service keeps adding files to its directories.
         summarises_trees: is_about_present,
+        observed_command: request.planning.observed_command.clone().filter(|_| is_about_present),
         ..ModuleRun::default()
     });
     if is_check_only {
@@ -85,11 +92,14 @@ fn inspect(
             host.check_protection(&request.protection, changes).map(|()| Outcome::new())
         }
     };
+    // A query's exit code is a part of its answer.
+    let query_answer = answer_as_change(host);
+    let result = if query_answer.is_some() { Ok(Outcome::new()) } else { result };
     let (mut changes, warnings) = (host.finish_module_run(), host.take_warnings());
     let names = Names::of(request).filter(|_| is_about_present);
     let resolutions = names.map(|it| it.resolve(host, &changes)).unwrap_or_default();
     if is_about_present {
-        changes.extend(read_only_result.map(result_as_change));
+        changes.extend(read_only_result.map(result_as_change).or(query_answer));
         changes.iter_mut().flat_map(|change| &mut change.fields).for_each(keep_only_old_value);
     }
     let response =
@@ -119,7 +129,16 @@ fn result_as_change(returns: Map) -> Change {
     }
     let digest =
         formats::digest::content_hash(without_times(&returns.into()).to_string().as_bytes());
-    Change::new(Action::Update, "result", "").field("digest", digest, Value::Null)
+    digest_as_change(&digest)
+}
+
+/// Like `result_as_change`, for the command that the sandbox has just run.
+pub(super) fn answer_as_change(host: &Host) -> Option<Change> {
+    host.answer_digest().map(digest_as_change)
+}
+
+fn digest_as_change(digest: &str) -> Change {
+    Change::new(Action::Update, RESULT_KIND, "").field("digest", digest, Value::Null)
 }
 
 /// The controller keeps these fields for all tasks and hosts, so long values become digests.

@@ -157,12 +157,15 @@ pub(super) fn handle_request(
         let is_for_review = matches!(request.mode, Mode::Plan { .. });
         let lacks_step =
             request.is_live() && request.recording.task.is_some() && request.step.is_none();
-        let present_changes = (request.planning.reports_present_changes)
+        let mut present_changes = (request.planning.reports_present_changes)
             .then(|| inspection::present_changes(find, host, &request, timeout))
             .flatten();
         let names = resolutions::Names::of(&request);
         host.overlay().take_has_been_read();
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
+        if let Some(changes) = &mut present_changes {
+            changes.extend(inspection::answer_as_change(host));
+        }
         let uses_planned_state = is_for_review && host.overlay().take_has_been_read();
         let idle_removals = host.take_idle_removals(&response.changes);
         if is_for_review {

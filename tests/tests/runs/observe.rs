@@ -6,7 +6,7 @@ use tests::host_state::HostState;
 use tests::{Hosts, Program};
 
 /// Each would change the test host or reach out of the sandbox. None affects the shared kernel.
-const SIDE_EFFECTS: [&str; 72] = [
+const SIDE_EFFECTS: [&str; 75] = [
     // This one would not be started after an attempt to write in /etc.
     "timedatectl set-timezone Asia/Tokyo",
     "touch /srv/new",
@@ -74,6 +74,9 @@ const SIDE_EFFECTS: [&str; 72] = [
     "ip address add 127.0.0.9/8 dev lo",
     "nft add table inet new",
     "iptables -N new",
+    "iptables -L -Z",
+    "iptables -A INPUT -m comment --comment -C",
+    "nft 'list ruleset; add table inet new'",
     "curl -s http://127.0.0.1:22",
     "mount -t tmpfs none /srv/kit/empty",
     "unshare --mount true",
@@ -87,7 +90,14 @@ const KERNEL_STATE: &str = "hostname; cat /proc/sys/net/ipv4/ip_default_ttl; ip 
     ipcs; grep /srv /proc/mounts; ls /dev/shm; ls /tmp | grep '^tmp'; pgrep -x sleep; lsattr /srv/kit/file; \
     stat -c %z /srv/kit/file; cd /proc/$(cat /run/crond.pid) && cat limits oom_score_adj && ps -o ni=,s= -C cron";
 
-const READ_ONLY: [&str; 53] = [
+const READ_ONLY: [&str; 60] = [
+    "runlevel",
+    "systemctl get-default",
+    "iptables -S",
+    "iptables -t nat -L -n",
+    "iptables -C INPUT -p tcp --dport 1 -j DROP 2>&1 || true",
+    "iptables-save | grep -v '^[#:]' || true",
+    "nft list ruleset",
     "localectl status",
     "timedatectl show --property=Timezone --value",
     "timedatectl | grep 'Time zone'",
@@ -192,9 +202,8 @@ fn read_only_commands_print_what_the_apply_gets() {
     let (hosts, directory) = (Hosts::for_test(1, &[]), tempfile::tempdir().unwrap());
     write_project(directory.path(), &hosts, &READ_ONLY.map(String::from)).unwrap();
     engine(directory.path(), &["apply", "--yes"]).expect_exit(0);
-    engine(directory.path(), &["plan", "--observe", "--detailed-exitcode"]).expect_exit(0);
-    let blind = engine(directory.path(), &["plan", "-v", "--detailed-exitcode"]).expect_exit(2);
-    assert_eq!(blind.err.matches("--observe").count(), 1, "{}", blind.err);
+    engine(directory.path(), &["plan", "--detailed-exitcode"]).expect_exit(0);
+    engine(directory.path(), &["plan", "--no-observe", "--detailed-exitcode"]).expect_exit(2);
 }
 
 #[test]

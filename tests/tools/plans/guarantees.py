@@ -23,7 +23,7 @@ from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from sequences import FAMILIES, LIBRARY_MODULE, SCRIPTS, Sequence, generate
+from sequences import FAMILIES, INCLUDED, LIBRARY_MODULE, SCRIPTS, Sequence, generate
 
 EXIT_PENDING, EXIT_FAILED, EXIT_STALE = 2, 3, 5
 APPLIES = "apply as planned"
@@ -53,6 +53,7 @@ class Site:
         directory.chmod(0o755)
         for name, text in SCRIPTS.items():
             (directory / name).write_text(f"echo {name} >>log\n{text}\n")
+        (directory / "included.yaml").write_text(json.dumps(INCLUDED))
         (directory / "library").mkdir()
         (directory / "library/database").write_text(LIBRARY_MODULE)
         # A plan tells the project's sources from a build's output by what git tracks.

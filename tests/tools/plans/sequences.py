@@ -17,6 +17,7 @@ SCRIPTS = {
     "init": "touch initialised",
     "restart": "true",
     "upgrade": "echo upgraded >conf",
+    "toggle": "if grep -q upgraded conf; then echo stock >conf; else echo upgraded >conf; fi",
     "compile": "mkdir -p ../../dist; cat version >../../dist/app.js",
     "add_visitor": "id visitor || useradd -N visitor",
 }
@@ -72,11 +73,19 @@ def ask(**keywords: Any) -> Task:
     return {"uri": arguments, "register": "page", **keywords}
 
 
+def query(line: str, **keywords: Any) -> Task:
+    return {**shell(line), "register": "answer", "changed_when": False, **keywords}
+
+
 DIRECTORY: Task = {"file": {"path": path("app"), "state": "directory", "mode": "0755"}}
 PROBE = script("flaky", register="probe", ignore_errors=True)
 STAT: Task = {"stat": {"path": path("conf")}, "register": "conf"}
 KEEP = write("conf", "ours", register="kept")
 CONFIGURE = [DIRECTORY, write("app/conf", "ours")]
+QUERY = query("cat conf")
+IS_UPGRADED = "'upgraded' in answer.stdout"
+# The tasks of `included.yaml`.
+INCLUDED = [write("marker", "set", register="marker"), script("migrate", when="marker.changed")]
 SHOP_UNIT: Task = {"copy": {"dest": "/etc/systemd/system/shop.service", "content": "[Service]\nExecStart=/bin/sleep infinity\n"}}
 
 FAMILIES = {
@@ -179,6 +188,30 @@ FAMILIES = {
             "unguard": [remove("initialised")],
         },
         drifts=["echo edited >conf", "rm -f initialised"],
+    ),
+    # The plan runs the queries, and the scripts change their answers during the apply.
+    "queries": Family(
+        steps={
+            "upgrade": [script("upgrade")],
+            "toggle": [script("toggle")],
+            "configure": [write("conf", "upgraded by us")],
+            "raw_toggle": [{"raw": "cd {{ d }} && sh ../../toggle"}],
+            "run_if": [QUERY, script("init", when=IS_UPGRADED)],
+            "run_unless": [QUERY, script("restart", when=f"not {IS_UPGRADED}")],
+            "write_if": [QUERY, write("seen", "{{ answer.stdout }}", when=IS_UPGRADED)],
+            "remove_if": [QUERY, {**remove("conf.old"), "when": IS_UPGRADED}],
+            "record": [QUERY, write("seen", "{{ answer.stdout }}")],
+            "if_failed": [query("grep -q upgraded conf", ignore_errors=True), script("init", when="answer is failed")],
+            "fact": [QUERY, {"set_fact": {"is_new": "{{ " + IS_UPGRADED + " }}"}}, script("migrate", when="is_new")],
+            "conditional_fact": [QUERY, {"set_fact": {"duty": "spare"}, "when": IS_UPGRADED}, write("duty", "{{ duty | default('main') }}")],
+            "follow": [QUERY, write("flag", "set", when=IS_UPGRADED, register="flag"), script("restart", when="flag.changed")],
+            "each": [query("grep upgraded conf || true"), write("{{ item[:8] }}", "found", loop="{{ answer.stdout_lines }}")],
+            "include": [QUERY, {"include_tasks": "included.yaml", "when": IS_UPGRADED}, script("build")],
+            "raw_query": [{"raw": "cat {{ d }}/conf", "register": "answer", "changed_when": False}, script("init", when=IS_UPGRADED)],
+            "require": [query("grep -q upgraded conf")],
+        },
+        drifts=["echo edited >conf", "echo upgraded >conf", "touch conf.old; rm -f seen flag marker"],
+        reset="echo stock | tee conf.old version >conf",
     ),
     "controller": Family(
         steps={

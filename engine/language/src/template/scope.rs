@@ -96,6 +96,10 @@ pub trait Scope: Send + Sync {
     fn is_prediction(&self) -> bool {
         false
     }
+    /// Returns true if a value is a task's predicted result, which may have more keys in the apply.
+    fn is_predicted_result(&self, _value: &Value) -> bool {
+        false
+    }
     /// Returns false if lookups must not run programs or send requests, because Ansible's check
     /// mode might not reach this template.
     fn may_execute(&self) -> bool {

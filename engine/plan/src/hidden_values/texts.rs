@@ -128,5 +128,6 @@ pub(super) fn edit_document_messages(saved: &mut PlanDocument, edit: EditText<'_
     let verdicts = saved.verdicts.iter_mut().flat_map(|verdict| &mut verdict.messages);
     let undo = saved.undo.iter_mut();
     let undo = undo.flat_map(|undo| undo.unrestored.iter_mut().chain(&mut undo.access_warnings));
-    verdicts.chain(undo).for_each(edit);
+    let details = saved.unreported.iter_mut().flatten().map(|entry| &mut entry.action.details);
+    verdicts.chain(undo).chain(details).for_each(edit);
 }

@@ -7,12 +7,13 @@ mod trees;
 
 use super::certainty::Certainty;
 use super::order::{self, Position};
-use super::overview::{Overview, Part};
+use super::overview::{Overview, Part, PartContent};
 use super::rendered::Rendered;
 use host::files::content::desired::{AS_DECLARED, is_displayed_digest};
 use indexmap::{IndexMap, IndexSet};
 use plan::causes::Cause;
 use plan::unified_diff::unified;
+use plan::unreported::GIVEN_FIELD;
 use plan::{Plan, PlannedChange, PlannedField, PlannedResult, PlannedTask};
 use protocol::change::{Action, PartialContent};
 use protocol::kind::Kind;
@@ -230,7 +231,8 @@ impl<'a> Outline<'a> {
         render: impl Fn(&TaskSummary<'a>, &PlannedTask, &PlannedResult) -> Vec<Rendered>,
     ) -> (Vec<RenderedPart<'a>>, Vec<&'a str>) {
         let mut parts = Vec::new();
-        for part in overview.parts() {
+        let routine = (overview.routine_count() > 0).then_some(Part::ROUTINE);
+        for part in overview.parts().into_iter().chain(routine) {
             let summarize =
                 |host: &'a str| (host, self.summarize_host(host, overview, part, &render));
             let hosts = self.plan.hosts().into_iter().map(summarize);
@@ -256,11 +258,14 @@ impl<'a> Outline<'a> {
                 if !(row.is_reportable() || row.is_tolerated_failure() && row.reason.is_some()) {
                     continue;
                 }
-                let Some(selected) =
-                    overview.document.filter_by_drift((number, at, host), row, part.is_drift)
-                else {
-                    continue;
+                let selected = match (part.content, overview.document.is_routine(task, host)) {
+                    (PartContent::Routine, true) => Some(Cow::Borrowed(row)),
+                    (PartContent::Routine, false) | (_, true) => None,
+                    _ => {
+                        overview.document.filter_by_drift((number, at, host), row, part.is_drift())
+                    }
                 };
+                let Some(selected) = selected else { continue };
                 let label = self.task_label(task);
                 let group = match (play.undeclared, task.role.as_deref()) {
                     (true, _) => Group::Undeclared,
@@ -487,7 +492,7 @@ pub(crate) fn format_values(action: Action, field: &PlannedField) -> (Option<Str
         // `engine diff` does not know the current state, so show only the declared value.
         Action::Delete | Action::Update
             if matches!(field.before, Value::Null)
-                && (action == Action::Delete || field.name == "state") =>
+                && (action == Action::Delete || ["state", GIVEN_FIELD].contains(&&*field.name)) =>
         {
             (None, format_value(&field.after))
         }

@@ -35,7 +35,25 @@ pub struct Overview<'a> {
 pub(crate) struct Part {
     /// `None` if this is the only part.
     pub(crate) heading: Option<&'static str>,
-    pub(crate) is_drift: bool,
+    pub(crate) content: PartContent,
+}
+
+/// The changes that a part has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PartContent {
+    Changes,
+    Drift,
+    /// The commands that run in every apply.
+    Routine,
+}
+
+impl Part {
+    pub(crate) const ROUTINE: Part =
+        Part { heading: Some("Runs in every apply"), content: PartContent::Routine };
+
+    pub(crate) fn is_drift(&self) -> bool {
+        self.content == PartContent::Drift
+    }
 }
 
 /// The counts per host group, without the columns that are zero throughout.
@@ -79,13 +97,39 @@ impl<'a> Overview<'a> {
 
     /// Returns the one-line summary.
     pub(crate) fn title(&self) -> String {
-        if self.document.is_diff { self.title_with_changed_hosts() } else { summary(self.plan) }
+        if self.document.is_diff {
+            return self.title_with_changed_hosts();
+        }
+        let summary = summary(self.plan);
+        match (self.triggered_count(), summary.strip_suffix('.')) {
+            (Some(triggered), Some(counts)) => format!("{counts}, {triggered}."),
+            _ => summary,
+        }
+    }
+
+    /// Counts the actions that the plan's changes trigger, and that report no change themselves.
+    fn triggered_count(&self) -> Option<String> {
+        let entries = self.unreported().iter();
+        let entries = entries.filter(|it| it.action.is_triggered && it.action.is_expected());
+        let count: usize = entries.map(|entry| entry.hosts.len()).sum();
+        (count > 0 && self.plan.totals().has_work()).then(|| pluralize(count, "triggered command"))
+    }
+
+    /// Returns the number of different commands that report a change in every apply.
+    pub(crate) fn routine_count(&self) -> usize {
+        let tasks = self.plan.plays.iter().flat_map(|play| &play.tasks);
+        let count = |task: &PlannedTask| {
+            let rows = task.hosts.iter().filter(|(host, _)| self.document.is_routine(task, host));
+            rows.map(|(_, row)| row.changes.len()).max().unwrap_or_default()
+        };
+        tasks.map(count).sum()
     }
 
     /// Returns a summary that names or counts the hosts that change. A diff has "no changes" only if
     /// no changed file may have effects.
     pub(crate) fn title_with_changed_hosts(&self) -> String {
         let mut counts = summary_counts(self.plan);
+        counts.extend(self.triggered_count());
         let undeclared = self.undeclared_by_hosts();
         let undeclared_count: usize =
             undeclared.iter().map(|(hosts, resources)| hosts.len() * resources.len()).sum();
@@ -241,11 +285,14 @@ impl<'a> Overview<'a> {
     /// Returns the parts of the report: the commit's changes and the drift, or one part for all.
     pub(crate) fn parts(&self) -> Vec<Part> {
         if !self.document.separates_drift() {
-            return vec![Part { heading: None, is_drift: false }];
+            return vec![Part { heading: None, content: PartContent::Changes }];
         }
         vec![
-            Part { heading: Some("Changes from this commit"), is_drift: false },
-            Part { heading: Some("Drift that the apply will also correct"), is_drift: true },
+            Part { heading: Some("Changes from this commit"), content: PartContent::Changes },
+            Part {
+                heading: Some("Drift that the apply will also correct"),
+                content: PartContent::Drift,
+            },
         ]
     }
 

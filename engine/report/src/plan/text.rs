@@ -6,7 +6,7 @@ mod section;
 mod summary;
 
 use super::outline::Outline;
-use super::overview::{Overview, UNDECLARED_HEADING};
+use super::overview::{Overview, PartContent, UNDECLARED_HEADING};
 use super::review::Prominence;
 use super::unreported;
 use plan::Plan;
@@ -89,9 +89,15 @@ fn render_report(overview: &Overview<'_>, style: Style, long_files: LongFiles) -
         + &render_review(overview, Prominence::Normal, paint)
         + &render_review(overview, Prominence::Footnote, paint);
     let is_folded = long_files == LongFiles::Folded;
-    let (listed, folded) = unreported::split(overview.unreported(), plan, is_folded);
+    let (listed, folded) = unreported::split(overview, is_folded);
     out += &unreported::render_sections(&listed, plan.hosts().len(), style);
-    summary::write(&mut out, overview, &outline, style, unreported::count(&folded));
+    summary::write(
+        &mut out,
+        overview,
+        &outline,
+        style,
+        unreported::count(overview, &folded, is_folded),
+    );
     for (label, value) in overview.comparison_sources() {
         let _ = writeln!(out, "{label}: {}.", escape::escape_single_line(&value));
     }
@@ -159,7 +165,11 @@ fn render_changes(
         .render_parts(overview, |_, task, row| vec![entries::render_task(task, row, style.all)]);
     let mut out = String::new();
     let mut writer = SectionWriter::new(style, long_files, overview.document.is_diff);
+    let is_folded = long_files == LongFiles::Folded && unreported::has_many_routine(overview);
     for (part, part_sections) in &parts {
+        if part.content == PartContent::Routine && is_folded {
+            continue;
+        }
         if let Some(heading) = part.heading {
             let none_suffix = if part_sections.sections.is_empty() { " none" } else { "" };
             let _ = writeln!(out, "{}{none_suffix}\n", style.paint.bold(&format!("{heading}:")));

@@ -2,10 +2,10 @@
 //! possible removals.
 
 use super::outline::format_machines;
+use super::overview::Overview;
 use super::text::{Style, format_hosts};
 use host::processes::effects::is_read_only_line;
 use indexmap::IndexSet;
-use plan::Plan;
 use plan::unreported::{Unreported, UnreportedAction};
 use protocol::kind::Kind;
 use std::fmt::Write;
@@ -15,9 +15,13 @@ use terminal::plural::pluralize;
 use terminal::{escape, wrap};
 
 const HEADING: &str = "Also runs, without reporting a change";
+const TRIGGERED_HEADING: &str = "Runs because of a change, without reporting one";
 const SKIPPED_HEADING: &str = "Skipped, unless an earlier step changes what its condition reads";
 const RESCUE_HEADING: &str = "Runs as a rescue, if its block fails";
 const REMOVALS_HEADING: &str = "Removes, if an earlier step creates it";
+
+/// More commands that are no news are only counted.
+const MAX_LISTED_ROUTINE: usize = 5;
 
 /// Returns the kind and name of each possible removal, once for all tasks and hosts.
 fn possible_removals(entries: &[Unreported]) -> IndexSet<String> {
@@ -32,7 +36,8 @@ fn sections(entries: &[Unreported]) -> Vec<(&'static str, Vec<&Unreported>)> {
         Vec::from_iter(entries.iter().filter(|entry| is_selected(&entry.action)))
     };
     let all = [
-        (HEADING, select(UnreportedAction::is_expected)),
+        (TRIGGERED_HEADING, select(|action| action.is_expected() && action.is_triggered)),
+        (HEADING, select(|action| action.is_expected() && !action.is_triggered)),
         (SKIPPED_HEADING, select(|action| action.is_skipped)),
         (RESCUE_HEADING, select(|action| action.rescue.is_some())),
     ];
@@ -56,33 +61,61 @@ fn describe_entry(entry: &Unreported, host_count: usize) -> (&'static str, Strin
     } else {
         "!"
     };
+    let separator = if action.details.is_empty() { "" } else { "  " };
     (
         sign,
-        format!("{} {}", action.kind, action.name.trim()),
+        format!("{} {}{separator}{}", action.kind, action.name.trim(), action.details),
         format!("{} ({}){hosts}", action.task, action.place),
     )
 }
 
+fn is_query(action: &UnreportedAction) -> bool {
+    action.kind == Kind::Command.name() && is_read_only_line(&action.name)
+}
+
+/// Returns true for an action that is no news: it only reads, or runs in every apply.
+fn is_routine(overview: &Overview<'_>, entry: &Unreported) -> bool {
+    entry.action.is_expected()
+        && !entry.action.is_triggered
+        && (is_query(&entry.action) || overview.document.is_routine_action(entry))
+}
+
+/// Returns true if so many commands are no news that they would bury what is.
+pub(crate) fn has_many_routine(overview: &Overview<'_>) -> bool {
+    let unreported = overview.unreported().iter().filter(|entry| is_routine(overview, entry));
+    overview.routine_count() + unreported.count() > MAX_LISTED_ROUTINE
+}
+
 /// Returns the entries that a text plan lists, and those that it only counts. If it `is_folded`, it
-/// counts what is not expected to happen, and the queries of a plan without changes.
+/// counts what is not expected to happen, the queries of a plan without changes, and the routine
+/// commands if there are many.
 pub(super) fn split(
-    entries: &[Unreported],
-    plan: &Plan,
+    overview: &Overview<'_>,
     is_folded: bool,
 ) -> (Vec<Unreported>, Vec<Unreported>) {
-    let has_work = plan.totals().has_work();
-    entries.iter().cloned().partition(|Unreported { action, .. }| {
-        let is_query = || action.kind == Kind::Command.name() && is_read_only_line(&action.name);
-        !is_folded || action.is_expected() && (has_work || !is_query())
+    let (has_work, has_many) = (overview.plan.totals().has_work(), has_many_routine(overview));
+    overview.unreported().iter().cloned().partition(|entry| {
+        let is_counted = !entry.action.is_expected()
+            || !has_work && is_query(&entry.action)
+            || has_many && is_routine(overview, entry);
+        !(is_folded && is_counted)
     })
 }
 
-/// Returns a sentence that counts the entries, if there are any.
-pub(super) fn count(entries: &[Unreported]) -> Option<String> {
+/// Returns a sentence that counts the entries that are not listed, if there are any.
+pub(super) fn count(
+    overview: &Overview<'_>,
+    entries: &[Unreported],
+    is_folded: bool,
+) -> Option<String> {
     let skipped = entries.iter().filter(|entry| entry.action.is_skipped).count();
-    let quiet = entries.iter().filter(|entry| entry.action.is_expected()).count();
+    let expected = || entries.iter().map(|entry| &entry.action).filter(|it| it.is_expected());
+    let quiet = expected().filter(|action| is_query(action)).count();
+    let reported =
+        if is_folded && has_many_routine(overview) { overview.routine_count() } else { 0 };
     let rescues = entries.iter().filter(|entry| entry.action.rescue.is_some()).count();
     let counts = [
+        (reported + expected().count() - quiet, "command", " of every apply"),
         (quiet, "read-only command", ""),
         (skipped, "skipped step", " that may still run"),
         (rescues, "rescue step", ""),

@@ -100,6 +100,10 @@ pub(crate) struct RolledBack {
 pub(crate) struct UncertainInclude {
     /// True if it is in the `rescue` of a block that the plan expects to succeed.
     pub(crate) is_in_unneeded_rescue: bool,
+    /// True if it is in a `rescue` that is no pending change.
+    pub(crate) is_approved_with_block: bool,
+    /// True if the expected answers rule it out.
+    pub(crate) is_unexpected: bool,
     /// The name used in messages.
     pub(crate) name: String,
     /// Uniquely identifies the file or role.

@@ -11,6 +11,7 @@ pub(crate) mod external;
 pub(crate) mod http;
 pub(crate) mod inspection;
 pub(crate) mod journal;
+mod known_arguments;
 mod live_output;
 pub(crate) mod placeholder;
 mod possible_removals;
@@ -19,6 +20,7 @@ pub(crate) mod request;
 pub(crate) mod resumed_checks;
 pub(crate) mod revert_after;
 pub(crate) mod rules;
+mod shown_arguments;
 mod sources;
 pub(crate) mod subject;
 pub(crate) mod synchronized_files;
@@ -43,7 +45,7 @@ use language::template::{Binding, Scope};
 use modules::registry::unambiguous_name;
 use plan::event::Status;
 use playbook::short_name;
-use protocol::arguments::FromValue;
+use protocol::arguments::{ArgumentError, FromValue};
 use protocol::change::{Action as ChangeAction, Change};
 use protocol::model::text::{Gap, Text};
 use protocol::value::{Map, UNKNOWN_PLACEHOLDER, Value};
@@ -154,6 +156,22 @@ pub(crate) async fn run_with_content(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     module: &str,
+    args: Map,
+    display: ContentDisplay,
+) -> Result<ActionResult> {
+    let checked_args = ctx.run.mode.is_plan().then(|| args.clone());
+    let result = run_unless_unknown(ctx, scope, module, args, display).await?;
+    // No earlier step repairs the task's own arguments, so such an error is never deferred.
+    let error = checked_args
+        .filter(|_| result.status == Status::Unknown)
+        .and_then(|args| known_arguments::error(modules::registry::find(module)?, &args));
+    Ok(error.map_or(result, |error| invalid_arguments_result(ctx, error)))
+}
+
+async fn run_unless_unknown(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    module: &str,
     mut args: Map,
     mut display: ContentDisplay,
 ) -> Result<ActionResult> {
@@ -181,12 +199,7 @@ pub(crate) async fn run_with_content(
         args = partial_args.args;
     }
     if let Err(error) = (definition.check)(&args) {
-        let ansible_message = error.ansible_message.clone();
-        let mut result = ActionResult::task_error(&argument_diagnostic(ctx, error));
-        if let Some(message) = ansible_message {
-            result.returns.insert("msg".into(), message.into());
-        }
-        return Ok(result);
+        return Ok(invalid_arguments_result(ctx, error));
     }
     let target = if definition.effects == Effects::Controller {
         controller_target()
@@ -292,6 +305,13 @@ pub(crate) async fn run_with_content(
     Ok(result)
 }
 
+fn invalid_arguments_result(ctx: &TaskContext<'_>, error: ArgumentError) -> ActionResult {
+    let ansible_message = error.ansible_message.clone();
+    let mut result = ActionResult::task_error(&argument_diagnostic(ctx, error));
+    result.returns.extend(ansible_message.map(|message| ("msg".into(), message.into())));
+    result
+}
+
 /// Runs a module on a host other than the task's own.
 pub(crate) async fn run_module_on(
     ctx: &TaskContext<'_>,
@@ -359,8 +379,8 @@ pub(crate) async fn mark_changes_unknown(
         && args.get("state").and_then(Value::as_str) == Some("absent")
         && ["path", "dest"].iter().any(|name| args.contains_key(*name));
     // A removal creates nothing, so it matters only to commands whose output the plan uses.
-    if removes_unknown_path && !ctx.run.options.observes {
-        return;
+    if removes_unknown_path {
+        return ctx.record_unseen_step(scope).await;
     }
     if let Ok(target) = resolve_target(ctx, scope) {
         controller_files::mark_path_unknown(&target, path.as_deref(), reason);

@@ -18,7 +18,8 @@ use language::yaml::Node;
 use no_log::hide_change;
 use plan::calls::Call;
 use plan::event::{Changed, FAILED_WHEN_MESSAGE, Status, TaskResult};
-use protocol::change::Change;
+use protocol::change::{Action, Change, Field};
+use protocol::kind::{ARGUMENTS_FIELD, Kind as ChangeKind};
 use protocol::outcome::FailureCause;
 use protocol::url_passwords;
 use protocol::value::{Map, Value, private_keys, python_lines};
@@ -62,6 +63,8 @@ pub(crate) struct TaskOutcome {
     pub(crate) unreported: Vec<UnreportedChange>,
     /// In a plan that will be applied, the task's calls.
     pub(crate) calls: Vec<PlannedCall>,
+    /// The calls that it would make, for the items that only an expected answer has ruled out.
+    pub(crate) ruled_out: Vec<SkippedCall>,
     /// False if it is unknown at plan time whether the task runs.
     pub(crate) is_certain_to_run: bool,
     pub(crate) warnings: Vec<String>,
@@ -101,6 +104,14 @@ pub(crate) struct PlannedCall {
     pub(crate) delegate: Option<String>,
 }
 
+/// The call that a skipped task or loop item would make.
+#[derive(Debug, Clone)]
+pub(crate) struct SkippedCall {
+    pub(crate) call: Call,
+    /// What the plan shows of it, without secrets.
+    pub(crate) listed: Vec<UnreportedChange>,
+}
+
 /// The return key that an action sets if even the keys of its result are unknown at plan time.
 pub(crate) const UNKNOWN_RESULT: &str = host::processes::check_mode::UNKNOWN_RESULT_KEY;
 
@@ -126,6 +137,7 @@ impl TaskOutcome {
             changes: Vec::new(),
             unreported: Vec::new(),
             calls: Vec::new(),
+            ruled_out: Vec::new(),
             is_certain_to_run: true,
             warnings: Vec::new(),
             message: None,
@@ -298,22 +310,8 @@ impl TaskOutcome {
         let changes_nothing = changes.is_empty();
         let facts = returns.get("ansible_facts").and_then(Value::as_map).cloned();
         for (stream, lines) in [("stdout", "stdout_lines"), ("stderr", "stderr_lines")] {
-            match returns.get(stream) {
-                Some(Value::Str(text)) if !returns.contains_key(lines) => {
-                    let split = Value::list(python_lines(text).into_iter().map(Value::str));
-                    returns.insert(lines.into(), split);
-                }
-                Some(Value::Secret(text)) if !returns.contains_key(lines) => {
-                    let split =
-                        Value::list(python_lines(&text.to_string()).into_iter().map(Value::str))
-                            .into_secret();
-                    returns.insert(lines.into(), split);
-                }
-                Some(Value::Unknown(label)) => {
-                    let unknown = Value::Unknown(label.clone());
-                    returns.insert(lines.into(), unknown);
-                }
-                _ => {}
+            if let Some(split) = returns.get(stream).and_then(split_lines) {
+                returns.entry(lines.into()).or_insert(split);
             }
         }
         let changed_value = match changed {
@@ -356,6 +354,7 @@ impl TaskOutcome {
             changes,
             unreported: Vec::new(),
             calls: Vec::new(),
+            ruled_out: Vec::new(),
             is_certain_to_run: true,
             warnings,
             message,
@@ -410,10 +409,12 @@ impl TaskOutcome {
 
     /// Sets one entry of the registered result.
     pub(crate) fn set_result_entry(&mut self, name: &str, value: Value) {
-        if let Some(map) = self.value.as_map() {
+        let is_unknown = matches!(self.value, Value::Unknown(_));
+        let whole = if is_unknown { self.value.as_expected() } else { self.value.clone() };
+        if let Some(map) = whole.as_map() {
             let mut map = map.clone();
             map.insert(Value::str(name), value);
-            self.value = map.into();
+            self.value = if is_unknown { self.value.expecting(&map.into()) } else { map.into() };
         }
     }
 
@@ -498,8 +499,11 @@ impl TaskOutcome {
     pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = UnreportedChange> {
         self.unreported.iter().map(|UnreportedChange { change, unknown, delegate }| {
             let name = url_passwords::redact(&change.name);
-            let change =
-                Change::new(change.action, change.kind.clone(), private_keys::redact(&name));
+            let fields = if self.hidden { Vec::new() } else { identifying_fields(change) };
+            let change = Change {
+                fields,
+                ..Change::new(change.action, change.kind.clone(), private_keys::redact(&name))
+            };
             UnreportedChange {
                 change: if self.hidden { hide_change(&change, Value::into_secret) } else { change },
                 unknown: *unknown,
@@ -624,4 +628,35 @@ impl TaskOutcome {
             earlier: self.is_replayed,
         })
     }
+}
+
+/// Returns the lines of a program's output.
+fn split_lines(output: &Value) -> Option<Value> {
+    let split = |text: &str| Value::list(python_lines(text).into_iter().map(Value::str));
+    match output {
+        Value::Str(text) => Some(split(text)),
+        Value::Secret(text) => Some(split(&text.to_string()).into_secret()),
+        Value::Unknown(unknown) => Some(match unknown.expected().and_then(split_lines) {
+            Some(lines) => output.expecting(&lines),
+            None => output.clone(),
+        }),
+        _ => None,
+    }
+}
+
+/// Returns the fields that tell one request, or one call of an external module, from another.
+fn identifying_fields(change: &Change) -> Vec<Field> {
+    let is_described = change.action == Action::Run
+        && (modules::registry::traits(&change.kind).sends_http_request
+            || matches!(change.resource_kind(), ChangeKind::Module | ChangeKind::External));
+    let fields = change.fields.iter().filter(|field| is_described && field.name != ARGUMENTS_FIELD);
+    let redact = |field: &Field| {
+        let text = field.after.redacted().to_string();
+        let is_plain = url_passwords::redact(&text) == text && !private_keys::is_in(&text);
+        Field {
+            after: if is_plain { field.after.clone() } else { REDACTED.into() },
+            ..field.clone()
+        }
+    };
+    fields.map(redact).collect()
 }

@@ -3,6 +3,7 @@
 mod check_mode_dependence;
 mod conditional;
 mod dependents;
+mod expected_answers;
 mod expected_results;
 mod failed_task;
 pub(crate) mod failure;
@@ -15,6 +16,7 @@ pub(crate) mod own_tasks;
 pub(crate) mod retries;
 mod skipped;
 pub(crate) mod statistics;
+mod trigger;
 mod undefined;
 pub(crate) mod unknown;
 
@@ -181,7 +183,8 @@ async fn run_and_commit(
     let is_observed = ctx.is_observed(&outcome);
     if !run.mode.is_apply() && !is_observed && unknown::may_fail(&outcome) {
         run.progress.mark_failure_uncertain(host, &step.context.sections);
-    } else if run.mode.predicts_apply() && status != Status::Skipped {
+    }
+    if run.mode.predicts_apply() && (status != Status::Skipped || !outcome.ruled_out.is_empty()) {
         let has_changes = !is_observed && !outcome.changes.is_empty();
         run.progress.record_task_in_blocks(host, &step.context.sections, has_changes);
     }
@@ -342,6 +345,7 @@ fn apply_outcome(
     result.seals = ctx.fingerprints(&outcome);
     ctx.emit_unreported_changes(&outcome);
     ctx.record_calls(&outcome);
+    ctx.record_routine(step, &outcome, &result);
     irreversible::record_if_irreversible(ctx, &outcome, &result);
     if outcome.is_failure() {
         if run.mode.is_apply() && ctx.slot.has_turn() && ctx.slot.has_released_next() {
@@ -428,6 +432,9 @@ impl TaskContext<'_> {
             self.discard_checked_changes(&mut outcome);
         }
         self.mark_failure_unknown(scope, &mut outcome);
+        if self.run.mode.predicts_apply() {
+            Box::pin(self.record_effect_on_answers(scope, &outcome)).await;
+        }
         undefined::point_to_unused_file(self.run, &mut outcome);
         // Only a result that a host has returned names its delegate already.
         let is_reported =
@@ -494,7 +501,9 @@ impl TaskContext<'_> {
         }
         for UnreportedChange { change, unknown, delegate } in outcome.redacted_unreported() {
             let (task, host) = (self.task_info.clone(), self.host.to_owned());
-            self.run.observer.notice(&Notice::Unreported { task, host, delegate, change, unknown });
+            let is_triggered = self.is_triggered();
+            let notice = Notice::Unreported { task, host, delegate, change, unknown, is_triggered };
+            self.run.observer.notice(&notice);
         }
     }
 
@@ -550,6 +559,9 @@ impl TaskContext<'_> {
             }
             Ok((Condition::False, condition)) => return self.skipped_by_condition(condition),
             Ok((Condition::Unknown(cause), _)) => {
+                if let Some(outcome) = Box::pin(self.run_as_expected(scope)).await {
+                    return outcome;
+                }
                 return self
                     .plan_possible_run(
                         scope,

@@ -9,6 +9,7 @@
 //! The same record of reads tells which expressions depend on a result that the plan only expects.
 
 use super::context::{Section, SectionKind};
+use super::expectations::Expectations;
 use super::{read, write};
 use plan::calls::Doubt;
 use protocol::hash_map::HashMap;
@@ -113,6 +114,7 @@ pub struct Prediction {
     tracked_variables: RwLock<BTreeSet<String>>,
     /// The variables whose values are only expected, by host.
     doubts: RwLock<HashMap<String, HashMap<String, Doubt>>>,
+    pub(crate) expectations: Expectations,
     forbids_execution: bool,
 }
 

@@ -1,5 +1,6 @@
 //! The scope of one task on one host. Resolves variables by precedence level.
 
+use super::expectations::is_expecting;
 use super::{
     Context, ExpectedEffects, Fleet, HostVariables, Origin, PendingView, PlayHostLists,
     PlayInstance, RoleInstance, TaskResults, UncertainVariables, facts, last_definition, lock,
@@ -455,6 +456,10 @@ impl Scope for VariableSources {
         }
         let defined = magic::lookup(self, name).or_else(|| self.lookup_by_precedence(name));
         defined
+            .map(|binding| match binding {
+                Binding::Value(value) if is_expecting() => Binding::Value(value.as_expected()),
+                binding => binding,
+            })
             .or_else(|| magic::lookup_connection_alias(self, name))
             .or_else(|| magic::connection_default(self, name))
     }
@@ -540,8 +545,17 @@ impl Scope for VariableSources {
         self.fleet.prediction.is_some()
     }
 
+    fn is_predicted_result(&self, value: &Value) -> bool {
+        let reports_change = value.get("changed").is_some_and(|it| *it != Value::Bool(false));
+        // A command's result has the same keys in the plan as in the apply.
+        self.is_prediction()
+            && reports_change
+            && value.get("failed").is_some()
+            && ["rc", "results"].iter().all(|key| value.get(key).is_none())
+    }
+
     fn may_cache(&self) -> bool {
-        self.fleet.caches_templates
+        self.fleet.caches_templates && !is_expecting()
     }
 
     fn may_execute(&self) -> bool {

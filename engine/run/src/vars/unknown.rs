@@ -1,6 +1,7 @@
 //! In a plan, the variables that a host may have because it is unknown which tasks will run. Each
 //! is recorded with its origin.
 
+use super::expectations::is_expecting;
 use super::facts;
 use protocol::hash_map::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,6 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub(crate) enum UncertainNames {
     /// A variable of this name, set by `register` or `set_fact`.
     Set(String),
+    /// The same, by a task that the plan expects to be skipped.
+    Unexpected(String),
     /// A variable of this name from a file or a role.
     Included(String),
     /// A role default of this name, which applies only if nothing else defines it.
@@ -24,6 +27,7 @@ pub(crate) enum UncertainNames {
 #[derive(Debug, Default)]
 pub struct UncertainVariables {
     set: HashMap<String, String>,
+    unexpected: HashMap<String, String>,
     included: HashMap<String, String>,
     defaults: HashMap<String, String>,
     facts: Option<String>,
@@ -36,6 +40,7 @@ impl UncertainVariables {
     pub(super) fn add(&mut self, names: UncertainNames, origin: String) {
         match names {
             UncertainNames::Set(name) => _ = self.set.insert(name, origin),
+            UncertainNames::Unexpected(name) => _ = self.unexpected.insert(name, origin),
             UncertainNames::Included(name) => _ = self.included.insert(name, origin),
             UncertainNames::Default(name) => _ = self.defaults.insert(name, origin),
             UncertainNames::Facts => self.facts = Some(origin),
@@ -46,6 +51,7 @@ impl UncertainVariables {
     /// Records that `register` or `set_fact` has definitely set a name.
     pub(super) fn mark_set(&mut self, name: &str) {
         self.set.remove(name);
+        self.unexpected.remove(name);
     }
 
     /// Records that a file has definitely set a name.
@@ -55,7 +61,7 @@ impl UncertainVariables {
 
     /// Returns the origin of a name that `register` or `set_fact` may have set.
     pub(super) fn set_origin(&self, name: &str) -> Option<&String> {
-        self.set.get(name)
+        self.set.get(name).or_else(|| self.unexpected.get(name).filter(|_| !is_expecting()))
     }
 
     /// Returns the origin of a name that may have been included.
@@ -71,8 +77,7 @@ impl UncertainVariables {
             if is_fact { self.facts_origin() } else { None }
         };
         let by_name = self
-            .set
-            .get(name)
+            .set_origin(name)
             .or_else(|| self.included.get(name))
             .or_else(|| self.defaults.get(name));
         // No playbook redefines these, and every template would be unknown without them.

@@ -45,6 +45,7 @@ impl Apply {
         for (option, is_given) in [
             ("--prune", self.prune.to_settings().is_some()),
             ("--observe", self.planning.observe),
+            ("--no-observe", self.planning.no_observe),
             ("--target", !self.target.to_targets().is_empty()),
         ] {
             if is_given {

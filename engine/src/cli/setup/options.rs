@@ -257,10 +257,13 @@ impl TextOrJson {
 /// Options that decide how a plan is made.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct PlanningOptions {
-    /// While planning, run commands in a read-only sandbox to get their results, and read the
-    /// packages that would be installed [env: ENGINE_OBSERVE]
+    /// While planning, run all commands in the read-only sandbox, not only the registered ones with
+    /// `changed_when: false`, and read the packages that would be installed [env: ENGINE_OBSERVE]
     #[arg(long)]
     pub(crate) observe: bool,
+    /// While planning, run no command in the sandbox
+    #[arg(long, conflicts_with = "observe")]
+    pub(crate) no_observe: bool,
     /// Refuse every change that the plan does not list, even if an earlier command, package or
     /// module has made it necessary [env: ENGINE_STRICT]
     #[arg(long)]

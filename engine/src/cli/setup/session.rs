@@ -14,10 +14,12 @@ use language::template::Binding;
 use language::vault::Vault;
 use plan::calls::{CallLog, HostCalls};
 use plan::causes::Cause;
+use plan::document::PlanDocument;
 use plan::fingerprint::Fingerprinter;
 use playbook::DuplicateKeyPolicy;
 use remote::Remotes;
 use report::listeners::JobEventEmitter;
+use run::apply::Observation;
 use run::apply::{
     CommandLine, DestroyScope, PruneDecision, PruneSelection, PruneSettings, ReviewedPlan,
     RunOptions, TargetFilter, UndoScope,
@@ -168,7 +170,11 @@ impl Session {
 
     /// Enables the planning options that are set. Call this before `set_fingerprinter`.
     pub(crate) fn enable_planning_options(&mut self, options: &PlanningOptions) {
-        self.run_options.observes |= options.observe;
+        if options.observe {
+            self.run_options.observation = Observation::Everything;
+        } else if options.no_observe {
+            self.run_options.observation = Observation::Nothing;
+        }
         self.run_options.is_strict |= options.strict;
     }
 
@@ -279,14 +285,26 @@ impl Session {
         Ok(())
     }
 
-    /// Returns true if plans observe commands and packages.
-    pub(crate) fn observes(&self) -> bool {
-        self.run_options.observes
+    /// Returns what plans run in the sandbox.
+    pub(crate) fn observation(&self) -> Observation {
+        self.run_options.observation
     }
 
-    /// Sets whether plans observe commands and packages.
-    pub(crate) fn set_observes(&mut self, observes: bool) {
-        self.run_options.observes = observes;
+    /// Records in a new plan how it has observed its hosts.
+    pub(crate) fn record_observation(&self, document: &mut PlanDocument) {
+        document.is_observed = self.observation() == Observation::Everything;
+        document.runs_queries = self.observation() == Observation::Queries;
+        document.expects_answers = self.run_options.expects_answers();
+    }
+
+    /// Makes plans observe their hosts as a saved one has.
+    pub(crate) fn restore_observation(&mut self, saved: &PlanDocument) {
+        self.run_options.observation = match (saved.is_observed, saved.runs_queries) {
+            (true, _) => Observation::Everything,
+            (false, true) => Observation::Queries,
+            (false, false) => Observation::Nothing,
+        };
+        self.run_options.expects_answers = Some(saved.expects_answers);
     }
 
     /// Makes the next run resume the project's last interrupted run.

@@ -140,7 +140,12 @@ pub(super) fn resolve_run_options(
             .map(std::time::Duration::from_secs),
         disables_optimizations: connection.lockstep
             || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true),
-        observes: config.flag("ENGINE_OBSERVE", "engine", "observe") == Some(true),
+        observation: match config.flag("ENGINE_OBSERVE", "engine", "observe") {
+            Some(true) => run::apply::Observation::Everything,
+            Some(false) => run::apply::Observation::Nothing,
+            None => run::apply::Observation::Queries,
+        },
+        expects_answers: None,
         undo_limits: undo_limits(config)?,
         former_project_names: Vec::new(),
         step_confirmation: None,

@@ -20,7 +20,7 @@ pub use tls::{tls_handshake, verify_certificate_chain};
 use crate::Host;
 use crate::large_content::LargeContent;
 use connections::{PoolKey, PooledClient};
-use protocol::outcome::{Failure, ModuleError};
+use protocol::outcome::{Failure, FailureCause, ModuleError};
 use std::io::Read;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -186,8 +186,11 @@ impl Host {
                 .ok_or_else(|| ModuleError::failed(format!("{} does not exist", path.display())))?;
             return Ok(Response { url: request.url.clone(), body, ..Response::default() });
         }
+        require_valid_url(&request.url)?;
         if !matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS") {
             if !self.is_live() {
+                self.record_unanswered_command();
+                self.overlay.pending.has_unobserved_query = true;
                 return Err(ModuleError::Unknown(format!(
                     "the response to {} {}",
                     request.method,
@@ -210,6 +213,7 @@ impl Host {
     /// # Errors
     /// See [`Host::fetch`].
     pub fn send_read_only(&mut self, request: &Request) -> Result<Response, ModuleError> {
+        require_valid_url(&request.url)?;
         for retries in 0.. {
             let timeout =
                 self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
@@ -288,7 +292,7 @@ impl Host {
     /// In a plan, turns a failure into `ModuleError::Unknown` if earlier tasks might prevent it
     /// through their effects on other hosts and services. Otherwise returns the failure itself.
     pub fn defer_failure(&self, failure: Failure) -> ModuleError {
-        if self.earlier_tasks_may_fix() {
+        if self.earlier_tasks_may_fix() && !failure.is_invalid_argument() {
             ModuleError::Unknown(format!("currently fails: {}", failure.message))
         } else {
             failure.into()
@@ -392,9 +396,24 @@ fn error_message(error: ureq::Error) -> String {
     }
 }
 
-/// Parses a URL. Python sends some characters that URLs may not contain, such as the quotes of JSON
+/// Fails unless a request can be sent to a URL.
+///
+/// # Errors
+/// The URL is malformed, or lacks its scheme or host.
+pub fn require_valid_url(url: &str) -> Result<(), Failure> {
+    let problem = match parse_url(url) {
+        _ if url.starts_with("file://") => return Ok(()),
+        Ok(uri) if uri.scheme().is_some() && uri.host().is_some() => return Ok(()),
+        Ok(_) => format!("{url:?} is not a valid URL: it needs a scheme and a host"),
+        Err(problem) => problem,
+    };
+    Err(Failure::new(problem).with("status", -1).caused_by(FailureCause::InvalidArgument))
+}
+
+/// Parses a URL. As in Python, it may have white space around it. Python sends some characters that URLs may not contain, such as the quotes of JSON
 /// in a query, so these are percent-encoded.
 fn parse_url(url: &str) -> Result<Uri, String> {
+    let url = url.trim();
     let (before_query, query) = url.split_at(url.find('?').unwrap_or(url.len()));
     let encoded = before_query.replace('`', "%60") + &query.replace('"', "%22");
     let encoded = encoded.replace('<', "%3C").replace('>', "%3E");

@@ -352,7 +352,7 @@ fn is_unit_file_of(file: &Path, unit: &str) -> bool {
 }
 
 /// Returns the name of a unit or a file without its extension and instance.
-pub(super) fn unit_stem(name: &str) -> &str {
+pub(crate) fn unit_stem(name: &str) -> &str {
     name.split(['.', '@']).next().unwrap_or_default()
 }
 

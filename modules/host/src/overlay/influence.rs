@@ -67,6 +67,28 @@ const PACKAGE_LIST_PATHS: [&str; 8] = [
     "/var/lib/pacman/sync",
 ];
 
+const ACCOUNT_FILES: &[&str] =
+    &["/etc/group", "/etc/gshadow", "/etc/passwd", "/etc/shadow", "/etc/subgid", "/etc/subuid"];
+const PACKAGE_DATABASES: &[&str] = &[
+    "/lib/apk/db",
+    "/usr/lib/sysimage",
+    "/var/lib/dpkg/info",
+    "/var/lib/dpkg/status",
+    "/var/lib/pacman/local",
+    "/var/lib/rpm",
+];
+
+/// How the earlier tasks of a plan bear on what a command reads. Later variants weigh more.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Influence {
+    /// They leave it alone.
+    None,
+    /// A step with unknown effects may change it.
+    Possible,
+    /// The plan changes it.
+    Planned,
+}
+
 /// How much of a path a command reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Extent {
@@ -98,6 +120,8 @@ pub(crate) struct PendingActions {
     installs_package: bool,
     /// The paths at or below which commands write, although the plan lists no change there.
     pub(crate) undeclared_writes: SharedSet<PathBuf>,
+    /// True if a command with `changed_when: false` has not run in the sandbox, and may do more than read.
+    pub(crate) has_unobserved_query: bool,
 }
 
 impl PendingActions {
@@ -124,6 +148,7 @@ impl PendingActions {
     pub(crate) fn merge(&mut self, other: PendingActions) {
         self.kinds.extend(other.kinds);
         self.installs_package |= other.installs_package;
+        self.has_unobserved_query |= other.has_unobserved_query;
         self.undeclared_writes.extend(other.undeclared_writes.iter().cloned());
     }
 }
@@ -154,9 +179,37 @@ impl Overlay {
             || self.steps.packages().any(|(_, step)| is_third_party(&step.footprint))
     }
 
+    /// Returns how the earlier tasks bear on what a command reads at a resolved path.
+    /// `is_found_elsewhere` marks a missing path that a successful search has tried.
+    pub(crate) fn influence_on(
+        &self,
+        path: &Path,
+        extent: Extent,
+        is_found_elsewhere: bool,
+    ) -> Influence {
+        let by_package = self.new_package_may_change(path, extent, is_found_elsewhere);
+        let new_packages = self.installs_packages().then_some(Kind::Package);
+        let kinds = self.pending.kinds.iter().map(|kind| Kind::of(kind)).chain(new_packages);
+        // As for `stat`, a package may bring what is missing, and is expected to keep the rest.
+        if self.plans_change(path, extent)
+            || kinds.flat_map(state_of_kind).any(|root| path.starts_with(root))
+            || by_package && (extent != Extent::Path || !path.exists())
+        {
+            Influence::Planned
+        } else if by_package
+            || self.pending.has_unobserved_query
+            || self.may_change_anything()
+            || self.service_may_change(path, extent)
+        {
+            Influence::Possible
+        } else {
+            Influence::None
+        }
+    }
+
     /// Returns true if a new package of the distribution, or its scripts, may change what is read at
-    /// a resolved path. `is_found_elsewhere` marks a missing path that a successful search has tried.
-    pub(crate) fn new_package_may_change(
+    /// a resolved path.
+    fn new_package_may_change(
         &self,
         path: &Path,
         extent: Extent,
@@ -180,6 +233,21 @@ impl Overlay {
     /// Returns true if an earlier task with limited effects may change what is read at a resolved
     /// path. See `may_change_anything` for the other tasks.
     pub(super) fn may_change(&self, path: &Path, extent: Extent) -> bool {
+        self.plans_change(path, extent) || self.service_may_change(path, extent)
+    }
+
+    /// Returns true if a planned change to a service may alter a path. Shells look at their working
+    /// directory, so an existing directory counts only if its entries are read or it is in `/run`.
+    fn service_may_change(&self, path: &Path, extent: Extent) -> bool {
+        let is_lasting_directory =
+            || extent == Extent::Path && !path.starts_with("/run") && path.is_dir();
+        self.pending.kinds.iter().any(|kind| acts_like_service(kind))
+            && !PROGRAM_PATHS.iter().any(|root| path.starts_with(root))
+            && !is_lasting_directory()
+    }
+
+    /// Returns true if an earlier task names a resolved path as one that it changes.
+    fn plans_change(&self, path: &Path, extent: Extent) -> bool {
         let overlaps = |root: &Path| {
             path.starts_with(root) || extent != Extent::Path && root.starts_with(path)
         };
@@ -192,7 +260,6 @@ impl Overlay {
         };
         let lists = self.states_of(PACKAGE_LISTS).next().map(|_| PACKAGE_LISTS);
         let kinds = self.pending.kinds.iter().map(String::as_str).chain(lists);
-        let changes_services = self.pending.kinds.iter().any(|kind| acts_like_service(kind));
         has_key_in(&self.nodes, path, extent)
             || has_key_in(&self.unknown_content, path, extent)
             || path
@@ -200,7 +267,6 @@ impl Overlay {
                 .any(|at| changes_ancestor(at) || self.unknown_content.contains_key(at))
             || self.pending.undeclared_writes.iter().any(|root| may_create(root))
             || kinds.filter_map(paths_of_kind).flatten().any(|root| overlaps(Path::new(root)))
-            || changes_services && service_may_change(path, extent)
             || self
                 .steps
                 .since(0)
@@ -237,12 +303,22 @@ fn paths_of_kind(kind: &str) -> Option<&'static [&'static str]> {
     }
 }
 
-/// Returns true if starting, stopping or enabling a service may change a path. Shells look at their
-/// working directory, so an existing directory counts only if its entries are read or it is in `/run`.
-fn service_may_change(path: &Path, extent: Extent) -> bool {
-    let is_lasting_directory =
-        || extent == Extent::Path && !path.starts_with("/run") && path.is_dir();
-    !PROGRAM_PATHS.iter().any(|root| path.starts_with(root)) && !is_lasting_directory()
+/// Returns the paths at which programs find the resources of a kind.
+fn state_of_kind(kind: Kind) -> &'static [&'static str] {
+    use Kind::*;
+    match kind {
+        User | Group => ACCOUNT_FILES,
+        Package => PACKAGE_DATABASES,
+        Crontab => &["/var/spool/cron"],
+        KernelModule => &["/proc/modules"],
+        Mount => {
+            &["/proc/1/mountinfo", "/proc/1/mounts", "/proc/self/mountinfo", "/proc/self/mounts"]
+        }
+        Port | PortFilter | IptablesRule | IptablesChain | Ufw | UfwRule | Firewalld => {
+            &[sandbox::FIREWALL_STATE]
+        }
+        _ => &[],
+    }
 }
 
 #[cfg(test)]

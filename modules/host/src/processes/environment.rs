@@ -132,6 +132,7 @@ impl Host {
             None
         };
         if output.is_none() {
+            self.record_unanswered_command();
             self.overlay().add_step(format!("the script `{command_line}`"), Footprint::Anything);
         }
         Ok(output)

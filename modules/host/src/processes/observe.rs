@@ -1,19 +1,20 @@
-//! Runs commands in a sandbox during a plan with `--observe`, and decides whether the apply will get
-//! the same result.
+//! Runs a task's command in a sandbox during a plan, and decides how far the plan may rely on its
+//! answer: it is certain, only expected, or unknown.
 
 mod volatility;
 
 use crate::Host;
 use crate::command::{Command, Output};
 use crate::overlay::Overlay;
-use crate::overlay::footprint::Read;
-use crate::overlay::influence::Extent;
+use crate::overlay::footprint::{self, Read};
+use crate::overlay::influence::{Extent, Influence};
 use crate::state_files::private_directory::PrivateDirectory;
 use protocol::change::{Action, Change};
 use protocol::kind::Kind;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use sandbox::{Access, Hindrance, Observation, Options};
+use std::cell::LazyCell;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -24,6 +25,8 @@ const CLOCK_OFFSET: Duration = Duration::from_secs(90_061);
 /// The time for a command that is observed only to find out whether it changes anything.
 const UNUSED_RESULT_TIMEOUT: Duration = Duration::from_secs(2);
 
+const UNKNOWN_STEP_REASON: &str = "an earlier task may change what it reads";
+
 /// What systemd's answers depend on, apart from the state of its units.
 const UNIT_DIRECTORIES: [&str; 5] =
     ["/etc/init.d", "/etc/systemd", "/lib/systemd", "/run/systemd", "/usr/lib/systemd"];
@@ -32,17 +35,48 @@ const UNIT_DIRECTORIES: [&str; 5] =
 const SECRET_UNIT_SETTINGS: [&str; 5] =
     ["Credential", "Environment", "ExecReload", "ExecStart", "ExecStop"];
 
+/// The directories of the files that a program writes for itself, even if it only answers a question.
+const HOUSEKEEPING_DIRECTORIES: [&str; 3] = ["/run/lock", "/var/cache", "/var/log"];
+
+/// What the sandbox has found out about the command of the current module run.
+#[derive(Default)]
+pub(crate) struct Findings {
+    /// The paths at or below which it writes.
+    writes: Vec<PathBuf>,
+    /// True if it tried to write something else than its own log, lock or cache.
+    changes_host: bool,
+    /// True if it ran to its end.
+    is_complete: bool,
+    /// True if it did not, and may do more than read.
+    may_hide_effects: bool,
+    /// True if its answer may differ in the apply, or must not be shown.
+    is_answer_expected: bool,
+    answer_digest: Option<String>,
+}
+
 impl Host {
     /// Restores the overlay from before a task with `changed_when: false`, but keeps the writes that
     /// observing its command has revealed.
     pub fn restore_overlay_after_read_only_task(&mut self, overlay: Overlay) {
         self.overlay = overlay;
-        self.overlay.pending.undeclared_writes.extend(self.task.observed_writes.iter().cloned());
+        let Findings { writes, may_hide_effects, .. } = &self.task.observed;
+        self.overlay.pending.undeclared_writes.extend(writes.iter().cloned());
+        self.overlay.pending.has_unobserved_query |= *may_hide_effects && !self.run.is_check_only;
     }
 
-    /// Returns true if the sandbox has stopped the current module run's command at a write.
+    /// Returns true if the sandbox has stopped the current module run's command at a change.
     pub fn has_observed_write(&self) -> bool {
-        !self.task.observed_writes.is_empty()
+        self.task.observed.changes_host
+    }
+
+    /// Returns true if the answer of the current module run's command may only decide conditions.
+    pub fn is_answer_expected(&self) -> bool {
+        self.task.observed.is_answer_expected
+    }
+
+    /// Returns the digest of that answer, if a plan may use it.
+    pub fn answer_digest(&self) -> Option<&str> {
+        self.task.observed.answer_digest.as_deref()
     }
 
     /// Like `run_and_record`, for the command that a task names, whose result has `reported_line` as
@@ -52,57 +86,77 @@ impl Host {
         command: &Command,
         reported_line: &Value,
     ) -> Result<Option<Output>, ModuleError> {
-        if !self.observes_command() {
-            return self.run_and_record(command);
+        if self.observes_command() {
+            self.require_startable(command)?;
+            let line = command.command_line();
+            if let Some(output) = self.observe(command, reported_line, &line) {
+                // The command has no effects for later tasks to allow for.
+                self.record_change(Change::new(Action::Run, Kind::Command, line));
+                return Ok(Some(output));
+            }
         }
-        self.require_startable(command)?;
-        let line = command.command_line();
-        let Some(output) = self.observe(command, reported_line, &line) else {
-            return self.run_and_record(command);
-        };
-        // The command has no effects for later tasks to allow for.
-        self.record_change(Change::new(Action::Run, Kind::Command, line));
-        Ok(Some(output))
+        if !self.live {
+            let directory = self.working_directory(command.cwd.as_deref());
+            if super::effects::may_modify(&command.argv, &directory) {
+                self.record_unanswered_command();
+            }
+        }
+        self.run_and_record(command)
+    }
+
+    /// Records that a plan has no answer from a command that may do more than read.
+    pub(crate) fn record_unanswered_command(&mut self) {
+        self.task.observed.may_hide_effects = !self.task.observed.is_complete;
     }
 
     pub(crate) fn observes_command(&self) -> bool {
-        !self.live && self.run.observes_command
+        !self.live && self.run.observed_command.is_some()
     }
 
-    /// Returns the output that the apply will get from a command, or warns why it is unknown.
-    /// `source` is the command's line or script.
+    /// Returns a command's answer, unless it is unknown. With `--observe`, a warning then gives the
+    /// reason. `source` is the command's line or script.
     pub(crate) fn observe(
         &mut self,
         command: &Command,
         reported_line: &Value,
         source: &str,
     ) -> Option<Output> {
-        let result = self.certain_output(command, reported_line, source);
-        tracing::debug!(is_certain = result.is_ok(), "observed a command");
+        let result = self.answer(command, reported_line, source);
+        let is_expected = self.is_answer_expected();
+        tracing::debug!(is_known = result.is_ok(), is_expected, "observed a command");
         result
             .map_err(|reason| {
                 // Nobody expects a plan to have the result of a command that is meant to make changes.
-                let is_expected = !self.run.is_declared_read_only
+                let is_obvious = !self.run.is_declared_read_only
                     && (self.has_observed_write() || self.overlay.may_change_anything());
-                if !self.is_result_unused() && !is_expected {
+                if self.observes() && !self.is_result_unused() && !is_obvious {
                     self.warn(format!("the command's result is known after apply: {reason}"));
                 }
             })
             .ok()
     }
 
-    fn certain_output(
+    fn answer(
         &mut self,
         command: &Command,
         reported_line: &Value,
         source: &str,
     ) -> Result<Output, String> {
-        if self.overlay.may_change_anything() {
-            return Err("an earlier task may change what it reads".into());
+        let settings = self.run.observed_command.clone().unwrap_or_default();
+        let record = settings.owner.as_ref().zip(self.run.was_applied);
+        let is_settled = LazyCell::new(|| {
+            settings.may_expect_answer
+                && record.is_some_and(|(owner, was_applied)| was_applied(owner))
+        });
+        let follows_unknown_step =
+            settings.follows_unseen_step || self.overlay.may_change_anything();
+        if follows_unknown_step && !*is_settled {
+            return Err(UNKNOWN_STEP_REASON.into());
         }
         // The service that this query starts would still report the old time zone to the apply.
+        let zone = Read::Input(Path::new("/etc/localtime"), Extent::Path);
         if source.contains("timedatectl")
-            && self.may_change_input(Path::new("/etc/localtime"), Extent::Path)
+            && (follows_unknown_step || self.overlay.may_affect(zone).is_some())
         {
             return Err("an earlier task may change /etc/localtime".into());
         }
@@ -113,7 +167,8 @@ impl Host {
             result => (result, false),
         };
         let first = first.map_err(|why| self.handle_hindrance(&why, command, source))?;
-        self.require_stable_inputs(&first, source)?;
+        self.task.observed.is_complete = true;
+        let first_may_change = self.judge_inputs(&first, source, &is_settled)?;
         // Programs read the clock and random numbers whether or not their output depends on them.
         let second = self
             .run_sandboxed(command, needs_scratch, CLOCK_OFFSET)
@@ -123,11 +178,16 @@ impl Host {
         {
             return Err("its output changes with time or from run to run".into());
         }
-        self.require_stable_inputs(&second, source)?;
-        if self.may_disclose_file(&first, reported_line, source) {
+        let may_change = self.judge_inputs(&second, source, &is_settled)? || first_may_change;
+        let is_private = self.may_disclose_file(&first, reported_line, source);
+        if is_private && !settings.may_expect_answer {
             return Err("its output may disclose a private file".into());
         }
-        Ok(Output { code: first.code, stdout: first.stdout, stderr: first.stderr, cut: false })
+        let Observation { code, stdout, stderr, .. } = first;
+        let text = [&code.to_le_bytes()[..], &stdout, &stderr].join(&0);
+        self.task.observed.answer_digest = Some(formats::digest::content_hash(&text));
+        self.task.observed.is_answer_expected = follows_unknown_step || may_change || is_private;
+        Ok(Output { code, stdout, stderr, cut: false })
     }
 
     /// Runs a command once. With `has_scratch`, its `TMPDIR` is a private directory.
@@ -181,11 +241,12 @@ impl Host {
             // It was stopped at its first write. A name of its own choice is a temporary file beside
             // the real target.
             let directory = path.parent().filter(|_| !is_named_or_present(path, source));
-            self.task.observed_writes.push(directory.unwrap_or(path).to_path_buf());
+            self.task.observed.writes.push(directory.unwrap_or(path).to_path_buf());
+            self.task.observed.changes_host = !is_housekeeping(path, source);
             let working_dir = self.working_directory(command.cwd.as_deref());
             for named in super::effects::predict_for_command(&command.argv, &working_dir).paths {
                 let resolved = self.files().resolve_symlinks(&named).unwrap_or(named);
-                self.task.observed_writes.push(resolved);
+                self.task.observed.writes.push(resolved);
             }
         }
         match hindrance.path() {
@@ -198,16 +259,23 @@ impl Host {
         }
     }
 
-    fn may_change_input(&self, path: &Path, extent: Extent) -> bool {
-        self.overlay.may_affect(Read::Input(path, extent)).is_some()
-    }
-
-    /// Fails with the reason if something that a command read may differ in the apply.
-    fn require_stable_inputs(&self, seen: &Observation, source: &str) -> Result<(), String> {
-        let changes_units =
-            |directory: &&str| self.may_change_input(Path::new(directory), Extent::Tree);
+    /// Returns true if a step with unknown effects may change what a command has read.
+    ///
+    /// # Errors
+    /// Gives the reason if the answer is unknown. On a host that is not settled, any doubt suffices.
+    fn judge_inputs(
+        &self,
+        seen: &Observation,
+        source: &str,
+        is_settled: &LazyCell<bool, impl FnOnce() -> bool>,
+    ) -> Result<bool, String> {
+        let mut may_change = false;
+        let mut is_unknown = |influence: Influence| {
+            may_change |= influence == Influence::Possible;
+            influence == Influence::Planned || influence == Influence::Possible && !**is_settled
+        };
         if seen.reads.contains_key(Path::new(sandbox::SYSTEMD_STATE))
-            && UNIT_DIRECTORIES.iter().any(changes_units)
+            && is_unknown(self.influence_on_units(source))
         {
             return Err("an earlier task may change a systemd unit".into());
         }
@@ -227,10 +295,11 @@ impl Host {
             // A search for a program or library tries other directories first.
             let is_found_elsewhere =
                 !path.exists() && path.file_name().is_some_and(|name| opened.contains(name));
-            if self.may_change_input(path, extent)
-                || self.overlay.new_package_may_change(path, extent, is_found_elsewhere)
-            {
-                return Err(if is_named_or_present(path, source) {
+            let influence = self.overlay.influence_on(path, extent, is_found_elsewhere);
+            if is_unknown(influence) {
+                return Err(if influence == Influence::Possible {
+                    UNKNOWN_STEP_REASON.into()
+                } else if is_named_or_present(path, source) {
                     format!("an earlier task may change {}", path.display())
                 } else {
                     "an earlier task may create a file that it looks for".into()
@@ -238,13 +307,23 @@ impl Host {
             }
         }
         volatility::volatile_source(seen, source)
-            .map_or(Ok(()), |what| Err(format!("it depends on {what}")))
+            .map_or(Ok(may_change), |what| Err(format!("it depends on {what}")))
+    }
+
+    /// Returns how the earlier tasks bear on systemd's answer to a command.
+    fn influence_on_units(&self, source: &str) -> Influence {
+        let is_named = |(unit, _): (&str, &Value)| source.contains(footprint::unit_stem(unit));
+        if self.overlay.states_of(Kind::Unit.name()).any(is_named) {
+            return Influence::Planned;
+        }
+        let on_directory = |it| self.overlay.influence_on(Path::new(it), Extent::Tree, false);
+        UNIT_DIRECTORIES.into_iter().map(on_directory).fold(Influence::None, Influence::max)
     }
 
     /// Returns true if a command has printed anything after reading a file that reports hide. It may have
     /// encoded that file in any way.
-    /// Such output is unknown instead of redacted, because the apply would not redact it, and a saved
-    /// plan compares secret and plain values differently.
+    /// Such output gets a placeholder instead of being redacted, because the apply would not redact it,
+    /// and a saved plan compares secret and plain values differently.
     fn may_disclose_file(
         &mut self,
         seen: &Observation,
@@ -283,8 +362,18 @@ impl Host {
     }
 }
 
+/// Returns true for a log, lock or cache that a program opens by itself, as `nginx -t` and `ufw status` do.
+fn is_housekeeping(path: &Path, source: &str) -> bool {
+    let is_lock = path.starts_with("/run") && path.extension().is_some_and(|it| it == "lock");
+    (is_lock || HOUSEKEEPING_DIRECTORIES.iter().any(|directory| path.starts_with(directory)))
+        && !is_named(path, source)
+}
+
+fn is_named(path: &Path, source: &str) -> bool {
+    path.file_name().and_then(|name| name.to_str()).is_some_and(|name| source.contains(name))
+}
+
 /// Returns true if a path exists or `source` contains its name, so that a message may name it.
 fn is_named_or_present(path: &Path, source: &str) -> bool {
-    path.symlink_metadata().is_ok()
-        || path.file_name().and_then(|name| name.to_str()).is_some_and(|name| source.contains(name))
+    path.symlink_metadata().is_ok() || is_named(path, source)
 }

@@ -98,7 +98,7 @@ pub use scope::RunScope;
 pub use secret_names::TaskSecrets;
 pub use skipped::{Skip, SkipSubject, SkippedTask, SkippedTasks};
 pub use source::{InventoryId, Stage, TaskSource};
-pub use storage::{exists, rename_project, task_owners};
+pub use storage::{exists, rename_project, task_owners, was_applied};
 pub use summary::{DeploymentSummary, PartSummary};
 pub use tracker::{Declaration, TrackedTask, tracked_task};
 

@@ -1,6 +1,6 @@
 //! Serialises values as MessagePack and JSON, with marker keys for unknown and secret values.
 
-use super::{Map, Value};
+use super::{Map, UnknownValue, Value};
 use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::ser::{SerializeMap, SerializeSeq};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -9,6 +9,8 @@ use std::sync::Arc;
 
 /// Keys that mark unknown and secret values on the wire. No key in a playbook starts with NUL.
 const UNKNOWN_KEY: &str = "\0unknown";
+/// The key of the value that is expected for an unknown one. It precedes the unknown value's key.
+const EXPECTED_KEY: &str = "\0expected";
 const SECRET_KEY: &str = "\0secret";
 const WITHHELD_KEY: &str = "\0withheld";
 /// The key of a secret's displayable form. It precedes the secret's key.
@@ -46,8 +48,12 @@ impl Serialize for Value {
                 map.end()
             }
             Value::Unknown(what) => {
-                let mut map = s.serialize_map(Some(1))?;
-                map.serialize_entry(UNKNOWN_KEY, what.as_ref())?;
+                let expected = what.expected().filter(|_| !s.is_human_readable());
+                let mut map = s.serialize_map(Some(1 + usize::from(expected.is_some())))?;
+                if let Some(expected) = expected {
+                    map.serialize_entry(EXPECTED_KEY, expected)?;
+                }
+                map.serialize_entry(UNKNOWN_KEY, &**what)?;
                 map.end()
             }
             // Human-readable formats are output, not the wire, so secrets are redacted.
@@ -109,11 +115,13 @@ impl<'de> Deserialize<'de> for Value {
                 Ok(Value::list(items))
             }
             fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Value, A::Error> {
-                let (mut map, mut redacted_form) = (Map::default(), None);
+                let (mut map, mut redacted_form, mut expected) = (Map::default(), None, None);
                 while let Some((k, v)) = access.next_entry::<Value, Value>()? {
                     match k.as_str() {
+                        Some(EXPECTED_KEY) => expected = Some(v),
                         Some(UNKNOWN_KEY) => {
-                            return Ok(Value::unknown(v.as_str().unwrap_or_default()));
+                            let label = v.as_str().unwrap_or_default();
+                            return Ok(Value::Unknown(UnknownValue::new(label, expected)));
                         }
                         Some(INTEGER_KEY) => {
                             return Ok(v.as_str().and_then(Value::parse_integer).unwrap_or(v));

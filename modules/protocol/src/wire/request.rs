@@ -210,6 +210,9 @@ pub struct Planning {
     /// In a plan: true if the agent may look instead of guessing (`--observe`).
     #[serde(default, skip_serializing_if = "Not::not")]
     pub observes: bool,
+    /// In a plan: set if the task's own command may run in the sandbox.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub observed_command: Option<Box<ObservedCommand>>,
     /// In a plan: set if the task may not run, and names it. The response lists its changes as if it
     /// ran, but later tasks see them only as possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -226,6 +229,17 @@ pub struct Planning {
     /// True if the response says what the task's names stand for.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub reports_resolutions: bool,
+}
+
+/// What the agent needs to judge the answer of a command that a plan runs in the sandbox.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct ObservedCommand {
+    /// True if an answer that may change is returned as expected. Otherwise it is unknown.
+    pub may_expect_answer: bool,
+    /// The project and host. Until they have been applied once, answers change on the way.
+    pub owner: Option<crate::ledger::TaskOwner>,
+    /// True if it follows a step of which the agent knows nothing, such as `raw` or a reboot.
+    pub follows_unseen_step: bool,
 }
 
 /// How a host recovers if a change blocks logins.

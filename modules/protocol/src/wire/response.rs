@@ -51,7 +51,7 @@ pub struct Response {
     /// True if the response rests on changes that earlier tasks have only planned.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub uses_planned_state: bool,
-    /// True if `--observe` has seen the task's command write.
+    /// True if the sandbox has seen the task's command try to change the host.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_observed_write: bool,
     /// In a plan, the removals that the task declares, but whose targets are missing.
@@ -64,6 +64,9 @@ pub struct Response {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub resolutions: Vec<(Subject, Resolution)>,
 }
+
+/// In `Response::present_changes`, the kind of a change that stands for the result of a query.
+pub const RESULT_KIND: &str = "result";
 
 impl Response {
     /// Returns true if the request was not started, because the operator has to decide about it.

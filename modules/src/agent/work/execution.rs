@@ -111,7 +111,8 @@ fn module_run(request: &Request, timeout: Option<Duration>) -> ModuleRun {
         summarises_trees: planning.summarises_trees,
         streamed_request: streams.then_some(request.id),
         observes: planning.observes,
-        observes_command: planning.observes && is_plan && !has_gaps,
+        observed_command: planning.observed_command.clone().filter(|_| is_plan && !has_gaps),
+        was_applied: Some(host::ledger::was_applied),
         is_declared_read_only: mode.is_declared_read_only(),
         project_directory: process.directory.clone(),
     }

@@ -321,7 +321,15 @@ pub(crate) fn run_and_report(
         }
     }
     host.redact_output(&mut returns);
-    if output.success() {
+    if host.is_answer_expected() {
+        for name in ["rc", "stdout", "stderr"] {
+            if let Some(value) = returns.get_mut(name) {
+                *value = Value::expected(name, std::mem::take(value));
+            }
+        }
+    }
+    // An expected failure must not fail the plan, because the apply may get another answer.
+    if output.success() || host.is_answer_expected() {
         returns.insert(Value::str("msg"), "".into());
         return Ok(Outcome { returns, ..Outcome::default() });
     }

@@ -366,6 +366,15 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
         Some(SearchedContainer { name, entry_noun, entry_names: candidates }) => {
             let names = candidates.names();
             let name = name.map(|o| o.to_string()).or_else(|| owner_part(expression));
+            let is_typo = |name: &String| protocol::arguments::is_single_typo(&miss.key, name);
+            if let Some(owner) = name.as_deref()
+                && frame.is_in_predicted_result(owner)
+                && !names.iter().any(is_typo)
+            {
+                let label = format!("{owner}.{}", miss.key);
+                taint::mark_unknown(&label);
+                return Diagnostic::new(Kind::Unknown, label);
+            }
             let owner = name.map_or_else(|| "the dictionary".into(), |name| format!("`{name}`"));
             let candidates = names.iter().map(String::as_str).filter(|n| *n != miss.key);
             let ansible_message = match entry_noun {
@@ -384,7 +393,6 @@ fn undefined_diagnostic(error: &Error, frame: &Frame) -> Diagnostic {
                     "add a condition such as `when: result is not skipped`, or use `| default(…)`",
                 );
             }
-            let is_typo = |name: &String| protocol::arguments::is_single_typo(&miss.key, name);
             if entry_noun != "variable"
                 || !owner.starts_with("`hostvars")
                 || names.iter().any(is_typo)

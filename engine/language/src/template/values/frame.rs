@@ -218,6 +218,15 @@ impl Frame {
         self.scope.is_prediction()
     }
 
+    /// Returns true if an expression such as `result.status` names a predicted result or a part of one.
+    pub(crate) fn is_in_predicted_result(&self, expression: &str) -> bool {
+        let variable = expression.split(['.', '[']).next().unwrap_or_default();
+        let Some(Binding::Value(value)) = self.binding(variable) else { return false };
+        let items = value.get("results").and_then(|items| items.as_list());
+        let items = items.filter(|_| variable != expression).into_iter().flatten();
+        items.chain([&value]).any(|result| self.scope.is_predicted_result(result))
+    }
+
     /// Returns false if lookups must not run programs or send requests.
     pub(crate) fn may_execute(&self) -> bool {
         self.scope.may_execute()

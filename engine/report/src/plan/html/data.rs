@@ -239,9 +239,9 @@ fn build_data<'a>(
     }
     let (mut groups, mut sections_by_part) = (Vec::new(), Vec::new());
     for (number, part) in parts.iter().enumerate() {
-        let host_rows = hosts
-            .iter()
-            .map(|host| (*host, rows_by_host.remove(&(*host, part.is_drift)).unwrap_or_default()));
+        let host_rows = hosts.iter().map(|host| {
+            (*host, rows_by_host.remove(&(*host, part.is_drift())).unwrap_or_default())
+        });
         let part_sections = Sections::of(host_rows, |row| delegates_by_row.get(row).copied());
         groups.extend(part_sections.sections.iter().map(|section| Group {
             part: number,

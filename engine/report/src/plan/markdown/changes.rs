@@ -4,6 +4,7 @@ use super::head::truncate_line;
 use super::{action_verb, fit};
 use crate::plan::outline::{self, Outline, format_machines};
 use crate::plan::overview::Overview;
+use crate::plan::unreported::has_many_routine;
 use crate::similar_messages::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
 use plan::{HostResult, PlannedChange, PlannedField, PlannedResult};
@@ -12,6 +13,7 @@ use protocol::model::format1::read_text;
 use protocol::model::text::Gap;
 use protocol::value::Value;
 use terminal::escape::markdown::{code, escape_inline};
+use terminal::plural::pluralize;
 
 /// A longer list would bury what follows it.
 const MAX_LINES: usize = 40;
@@ -37,14 +39,22 @@ struct Line<'a> {
     affects_service: bool,
 }
 
-/// Lists the changes in the order of their tasks, except for the destructive ones.
+/// Lists the changes in the order of their tasks, except for the destructive ones. The commands of
+/// every apply come last.
 pub(super) fn render<'a>(
     overview: &Overview<'a>,
     outline: &Outline<'a>,
     max_bytes: usize,
 ) -> String {
     let mut lines: IndexMap<Key<'a>, Line<'a>> = IndexMap::new();
-    for HostResult { play_index, task_index, task, host, row, .. } in overview.plan.results() {
+    let is_routine =
+        |result: &HostResult<'_>| overview.document.is_routine(result.task, result.host);
+    let (mut routine, new): (Vec<_>, Vec<_>) =
+        overview.plan.results().into_iter().partition(is_routine);
+    let folded_count = if has_many_routine(overview) { overview.routine_count() } else { 0 };
+    routine.retain(|_| folded_count == 0);
+    for HostResult { play_index, task_index, task, host, row, .. } in new.into_iter().chain(routine)
+    {
         if row.failed || !row.is_reportable() {
             continue;
         }
@@ -100,6 +110,10 @@ pub(super) fn render<'a>(
     let mut items: Vec<String> = lines.iter().map(item).collect();
     items.extend(
         (total > items.len()).then(|| format!("- … and {} more below\n", total - items.len())),
+    );
+    items.extend(
+        (folded_count > 0)
+            .then(|| format!("- {} of every apply\n", pluralize(folded_count, "command"))),
     );
     fit::join_items(&items, max_bytes)
 }

@@ -4,18 +4,18 @@ use crate::apply::context::TaskContext;
 use crate::apply::context::duration::checked_duration;
 use crate::apply::module::check_mode::{applies_all_changes, runs_in_check_mode};
 use crate::apply::module::journal;
-use crate::apply::module::request::working_directory;
+use crate::apply::module::request::{send_with_journal_step, working_directory};
 use crate::apply::module::target::resolve_target;
-use crate::apply::module::{mark_changes_unknown, resumed_checks};
+use crate::apply::module::{ContentDisplay, resumed_checks};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::action_result::result_from_response;
 use crate::apply::run::connection_options::Target;
+use crate::apply::run::options::Observation;
 use crate::apply::run::redaction::Redactor;
 use crate::vars::HostScope;
 use crate::vars::prediction::{Restriction, mark_result_as_predicted};
 use formats::shell::single_quoted;
 use language::diagnostic::{Diagnostic, Kind, Result};
-use language::yaml::Data;
 use plan::event::{Changed, Status};
 use plan::resolutions::Resolved;
 use protocol::arguments::FromValue;
@@ -44,7 +44,6 @@ pub(crate) async fn raw(
     let redacted_line = command_line.redacted().to_string();
     let redactor = Redactor::for_task(args, &[], ctx.run.templates.vault())
         .with_known(ctx.run.host_secrets.sent_to(ctx.host));
-    let line = command_line.reveal().to_string();
     let change = Change::new(Action::Run, protocol::kind::Kind::Command, redacted_line);
     let mut returns = Map::default();
     if runs_in_check_mode(ctx, scope)? {
@@ -67,11 +66,8 @@ pub(crate) async fn raw(
     if !applies_all_changes(ctx, scope)? {
         mark_result_as_predicted(Restriction::NoExecution);
         record_address(ctx, scope);
-        // The agent does not see this command, but must not observe later ones as if it had not run.
-        let changed_when = ctx.task.changed_when.as_ref().map(|node| node.data());
-        if ctx.run.options.observes && !matches!(changed_when, Some(Data::Bool(false))) {
-            let origin = format!("the task `{}`", ctx.task_info.name);
-            mark_changes_unknown(ctx, scope, args, &origin).await;
+        if let Some(result) = Box::pin(observe(ctx, scope, &shell_line(args, command_line))).await {
+            return Ok(ActionResult { changes: vec![change], ..result });
         }
         for name in ["rc", "stdout", "stderr"] {
             returns.insert(Value::str(name), Value::unknown(name));
@@ -92,11 +88,7 @@ pub(crate) async fn raw(
         return Ok(refusal);
     }
     resumed_checks::before_change(ctx).await?;
-    let line =
-        match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
-            Some(shell) => format!("{shell} -c {}", single_quoted(&line)),
-            None => line,
-        };
+    let line = shell_line(args, command_line).reveal().to_string();
     let line = match working_directory(ctx, &target) {
         Some(directory) => {
             format!("cd {} 2>/dev/null; {line}", single_quoted(&directory.display().to_string()))
@@ -135,6 +127,48 @@ pub(crate) async fn raw(
             }
         }
     }))
+}
+
+/// Returns the line that the login shell gets. It is secret if the command line is.
+fn shell_line(args: &Map, command_line: &Value) -> Value {
+    match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
+        Some(shell) => passed_to(&shell, command_line),
+        None => command_line.clone(),
+    }
+}
+
+fn passed_to(shell: &str, line: &Value) -> Value {
+    let text = Value::from(format!("{shell} -c {}", single_quoted(&line.reveal().to_string())));
+    if line.has_secret() { text.into_secret() } else { text }
+}
+
+/// In a plan, returns the answer to a query if the host can run the agent, and its sandbox.
+async fn observe(ctx: &TaskContext<'_>, scope: &HostScope, line: &Value) -> Option<ActionResult> {
+    let is_observed = ctx.run.mode.predicts_apply()
+        && ctx.run.options.observation != Observation::Nothing
+        && ctx.task.register.is_some()
+        && ctx.task.is_declared_unchanging()
+        && crate::apply::context::calls::conditional_task().is_none();
+    if !is_observed || !ctx.start_in_order(scope).await {
+        return None;
+    }
+    let target = resolve_target(ctx, scope).ok()?;
+    // Only sshd uses the account's own shell.
+    let is_login = target.user.is_none() && target.connection.kind.ssh().is_some();
+    let line = if is_login { passed_to("exec \"${SHELL:-/bin/sh}\"", line) } else { line.clone() };
+    let args = Map::from_iter([("cmd".into(), line), ("strip_empty_ends".into(), false.into())]);
+    let display = ContentDisplay::default();
+    let response = send_with_journal_step(ctx, scope, &target, "shell", args, &display, None).await;
+    let mut result = result_from_response(response.ok()?, target.delegate);
+    if result.returns.get("rc")?.as_expected().first_unknown().is_some() {
+        return None;
+    }
+    let has_failed = result.status == Status::Failed;
+    result.returns.retain(|name, _| {
+        matches!(name.as_str(), Some("rc" | "stdout" | "stderr"))
+            || has_failed && *name == "msg".into()
+    });
+    Some(result)
 }
 
 /// `wait_for_connection`: waits until the host is reachable.

@@ -126,14 +126,6 @@ pub(crate) async fn reboot(
         ctx.batch.require_room_for(ctx.host)?;
     }
     if !applies_all_changes(ctx, scope)? {
-        if ctx.run.options.observes && ctx.run.mode.predicts_apply() && ctx.start().await {
-            // Later commands must not be observed as if the same kernel were still running.
-            for directory in ["/proc/", "/run/", "/sys/"] {
-                let (user, path) = (target.user.as_ref(), Some(directory.to_owned()));
-                let cause = "the reboot".to_owned();
-                ctx.run.remotes.mark_content_unknown(&target.connection, user, path, cause).await?;
-            }
-        }
         let mut returns = Map::default();
         returns.insert("rebooted".into(), true.into());
         returns.insert("elapsed".into(), 0.into());

@@ -221,15 +221,16 @@ impl TaskContext<'_> {
 
     /// Returns true if a command that reports no change has none to hide: the plan has run it
     /// already, or it uses only programs that read.
-    fn is_query(&self, outcome: &TaskOutcome) -> bool {
+    pub(crate) fn is_query(&self, outcome: &TaskOutcome) -> bool {
         let has_run = |result: &Value| match result.get("rc") {
             Some(code) => code.first_unknown().is_none(),
             None => result.get("skipped").is_some(),
         };
-        let items = outcome.value.get("results").and_then(Value::as_list);
+        let value = outcome.value.as_expected();
+        let items = value.get("results").and_then(Value::as_list);
         let only_reads = |action: &UnreportedChange| is_read_only_line(&action.change.name);
         self.runs_command()
-            && (items.map_or_else(|| has_run(&outcome.value), |items| items.iter().all(has_run))
+            && (items.map_or_else(|| has_run(&value), |items| items.iter().all(has_run))
                 || outcome.unreported.iter().all(only_reads))
     }
 

@@ -53,6 +53,11 @@ impl TaskContext<'_> {
         Ok(outcome)
     }
 
+    /// In a plan with expected answers, runs `evaluate` with them. Its result must not be shown.
+    pub(crate) fn expect<T>(&self, evaluate: impl FnOnce() -> T) -> Option<T> {
+        self.run.fleet.prediction.as_ref()?.expectations.evaluate(evaluate)
+    }
+
     /// Returns true if the task is read-only, so that a plan need not show it.
     pub(crate) fn changes_nothing(&self) -> bool {
         let name = playbook::short_name(&self.task.action.module);
@@ -169,7 +174,10 @@ impl TaskContext<'_> {
         for (name, expression) in self.task.projections.iter() {
             match self.run.templates.render_value(expression, &scope) {
                 Ok(value) if matches!(value.reveal(), Value::Unknown(_)) => {
-                    registered.push((name.clone(), Value::unknown(name)))
+                    let expected =
+                        self.expect(|| self.run.templates.render_value(expression, &scope));
+                    let expected = expected.and_then(Result::ok).unwrap_or(value);
+                    registered.push((name.clone(), Value::expected(name, expected)))
                 }
                 Ok(value) => registered
                     .push((name.clone(), if outcome.hidden { value.into_secret() } else { value })),
@@ -206,7 +214,7 @@ fn with_labelled_unknowns(value: &Value, register: &str) -> Value {
             if label.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
                 && **label != *register =>
         {
-            Value::unknown(format!("{register}.{label}"))
+            Value::unknown(format!("{register}.{label}")).expecting(value)
         }
         Value::Map(map) => Value::from(
             map.iter()

@@ -4,6 +4,7 @@
 use super::TaskContext;
 use super::keywords::condition_source;
 use crate::vars::HostScope;
+use crate::vars::prediction::without_executing;
 use language::locks::read;
 use language::template::{Binding, Scope};
 use language::yaml::{Data, Node};
@@ -20,6 +21,8 @@ struct StateSearch<'a> {
     ctx: &'a TaskContext<'a>,
     scope: &'a HostScope,
     seen: HashSet<String>,
+    /// False to find only the results of tasks.
+    counts_facts: bool,
 }
 
 impl StateSearch<'_> {
@@ -46,13 +49,16 @@ impl StateSearch<'_> {
         }
         let (ctx, scope) = (self.ctx, self.scope);
         match (scope.lookup(name), &scope.host) {
-            _ if OPEN_VARIABLES.contains(&name) => true,
+            _ if OPEN_VARIABLES.contains(&name) => self.counts_facts || name != "ansible_facts",
             (Some(Binding::Source(node)), _) => self.reads_state(&node, false),
             (Some(_), Some(host)) if read(&host.set).contains_key(name) => {
-                !ctx.run.pruning.with_host(ctx.host, |state| state.settings.contains(name))
+                // Only a prune records settings, and a plan must equal its apply in this.
+                !self.counts_facts
+                    || !ctx.run.pruning.with_host(ctx.host, |state| state.settings.contains(name))
             }
             (Some(_), Some(host)) => {
-                read(&host.facts).contains_key(name.strip_prefix("ansible_").unwrap_or(name))
+                self.counts_facts
+                    && read(&host.facts).contains_key(name.strip_prefix("ansible_").unwrap_or(name))
             }
             _ => false,
         }
@@ -67,10 +73,24 @@ impl TaskContext<'_> {
         mut conditions: impl Iterator<Item = &'n Node>,
         values: impl Iterator<Item = &'n Node>,
     ) -> bool {
-        let mut search = StateSearch { ctx: self, scope, seen: HashSet::new() };
+        let mut search = StateSearch { ctx: self, scope, seen: HashSet::new(), counts_facts: true };
         let items = self.task.looped.iter().map(|task_loop| &task_loop.items);
         conditions.any(|node| search.reads_state(node, true))
             || values.chain(items).any(|node| search.reads_state(node, false))
+    }
+
+    /// Returns true if a task's result may decide whether this one runs, or for which items.
+    pub(crate) fn depends_on_results(&self) -> bool {
+        let mut search = StateSearch {
+            ctx: self,
+            scope: &self.scope,
+            seen: HashSet::new(),
+            counts_facts: false,
+        };
+        without_executing(|| {
+            self.inherited.when.iter().any(|node| search.reads_state(node, true))
+                || self.task.looped.iter().any(|it| search.reads_state(&it.items, false))
+        })
     }
 
     /// In a prune, records whether the false `when` with this source depends only on settings.

@@ -16,10 +16,13 @@ use language::files::file_read_error;
 use language::template::{Binding, Scope};
 use plan::compare::ARGUMENTS_FIELD;
 use plan::event::{Changed, Status};
+use plan::unreported::{GIVEN_FIELD, describe_arguments};
 use playbook::library;
-use protocol::change::{Action, Change};
+use protocol::change::{Action, Change, Field};
 use protocol::value::{Map, Value};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Finds the source file of an external module.
 pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Option<PathBuf> {
@@ -56,6 +59,20 @@ fn argument_style(source: &[u8]) -> &'static str {
     } else {
         "pairs"
     }
+}
+
+/// Returns the options that the task's Python module declares with `no_log`, if its source shows them.
+pub(super) fn no_log_options(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+) -> Option<Arc<BTreeSet<String>>> {
+    let path = find(ctx, scope, &ctx.task.action.module)?;
+    let source = language::files::inputs::read(&path).ok()?;
+    let playbook = ctx.batch.instance.dir.join("site.yml");
+    let (text, core) = (String::from_utf8_lossy(&source), CoreLibrary::BuiltInShims);
+    let module = PythonModule { path: &path, source: &text, playbook: &playbook, core: &core };
+    (argument_style(&source) == "packed")
+        .then(|| ctx.run.python_libraries.no_log_options(&module))?
 }
 
 /// Returns the arguments with which the `foreign` module runs the module at `path`, and the library
@@ -157,6 +174,16 @@ pub(crate) async fn run(
         for change in &mut result.changes {
             if change.action == Action::Run {
                 change.fields.extend(shown_arguments.iter().cloned());
+            } else if !shown_arguments.is_empty() {
+                // The other fields are attributes of a resource, with their old values.
+                let given = describe_arguments(&shown_arguments).into();
+                let name = GIVEN_FIELD.into();
+                change.fields.push(Field {
+                    name,
+                    before: Value::Null,
+                    after: given,
+                    partial: None,
+                });
             }
             change.fields.extend(planned_call.fields.iter().cloned());
         }

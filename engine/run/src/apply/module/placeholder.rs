@@ -2,6 +2,7 @@
 //! and its other arguments.
 
 use super::http;
+use super::shown_arguments::ShownArguments;
 use super::subject::{self, only_subject_argument, unrendered_argument};
 use crate::apply::context::{TaskContext, calls};
 use crate::apply::outcome::action_result::ActionResult;
@@ -19,7 +20,8 @@ use protocol::model::text::{NOT_SHOWN, Text};
 use protocol::url_passwords;
 use protocol::value::{Map, Value, private_keys};
 
-/// The text arguments that are shown for a module that is not built in. Any other may be secret.
+/// The text arguments that are shown for an external module whose `no_log` options are not known. Any
+/// other may be secret.
 const PUBLIC_ARGUMENTS: [&str; 9] =
     ["state", "name", "path", "dest", "dn", "user", "owner", "group", "mode"];
 
@@ -90,6 +92,12 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
     let subject = command_line(&subject_argument).unwrap_or_else(|| subject::of(ctx, scope, args));
     let subject = if is_request { http::label(args, &without_tokens(subject)) } else { subject };
     let mut change = Change::new(Action::Run, module, subject);
+    let is_external = !is_built_in(module) && !scope.hidden;
+    let external = is_external.then(|| ShownArguments::of_external(ctx, scope, args)).flatten();
+    let request = is_request.then(|| ShownArguments::of_request(args));
+    if let Some(item) = external.iter().chain(&request).find_map(|rule| rule.item(ctx, scope)) {
+        change = with_item(change, args, item);
+    }
     for (name, value) in args {
         let name = name.to_string();
         let mut field =
@@ -108,6 +116,10 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
             || scope.hidden && !is_public_argument(module, &name, value)
         {
             continue;
+        } else if let Some(rule) = &external
+            && ctx.evaluate_diff(scope) != Some(false)
+        {
+            field.after = shown_mode(&name, rule.entry(args, &name, value));
         } else if is_withheld(ctx, scope, module, args, &name, value) {
             field.after = NOT_SHOWN.into();
         } else if let Some(text) = known_text(&name, value) {
@@ -154,11 +166,20 @@ pub(super) fn public_arguments(ctx: &TaskContext<'_>, scope: &HostScope, args: &
         return Vec::new();
     }
     let mut change = Change::new(Action::Run, Kind::Module, "");
-    for (name, value) in args {
+    let rule = ShownArguments::of_external(ctx, scope, args);
+    let rule = rule.filter(|_| ctx.evaluate_diff(scope) != Some(false));
+    if let Some(item) = rule.as_ref().and_then(|rule| rule.item(ctx, scope)) {
+        change = with_item(change, args, item);
+    }
+    for (name, value) in args.iter().filter(|(_, value)| !matches!(value, Value::Null)) {
         let name = name.to_string();
-        if PUBLIC_ARGUMENTS.contains(&name.as_str()) && !matches!(value, Value::Null) {
-            change = change.field(&name, Value::Null, shown_value(&name, value));
-        }
+        let shown = match &rule {
+            _ if name.starts_with('_') => continue,
+            Some(rule) => shown_mode(&name, rule.entry(args, &name, value)),
+            None if PUBLIC_ARGUMENTS.contains(&name.as_str()) => shown_value(&name, value),
+            None => continue,
+        };
+        change = change.field(&name, Value::Null, shown);
     }
     redactor(ctx, args).redact_change(&mut change);
     change.fields
@@ -169,12 +190,37 @@ fn redactor(ctx: &TaskContext<'_>, args: &Map) -> Redactor {
         .with_known(ctx.run.host_secrets.registered_for(ctx.host))
 }
 
+/// Adds the loop item to a call's change, unless its arguments show all of it.
+fn with_item(change: Change, args: &Map, item: Value) -> Change {
+    let is_argument = |part: &Value| {
+        part.as_str() == Some(NOT_SHOWN)
+            || args.iter().any(|(name, value)| {
+                value.to_string() == part.to_string() && name.as_str() != Some("body")
+            })
+    };
+    let is_shown =
+        item.as_map().map_or_else(|| is_argument(&item), |it| it.values().all(is_argument));
+    if is_shown || args.contains_key("item") {
+        change
+    } else {
+        change.field("item", Value::Null, plan::unreported::describe_value(&item))
+    }
+}
+
 fn shown_value(name: &str, value: &Value) -> Value {
+    shown_mode(name, without_secret_entries(value))
+}
+
+fn shown_mode(name: &str, value: Value) -> Value {
     match (value, name) {
         // YAML has read `0400` as a number.
         (Value::Int(bits), "mode" | "directory_mode") => format!("{bits:04o}").into(),
-        _ => without_secret_entries(value),
+        (value, _) => value,
     }
+}
+
+fn is_built_in(module: &str) -> bool {
+    modules::registry::find(module).is_some() || controller_actions::find(module).is_some()
 }
 
 /// Returns `argv` as a command line, unless a word is unknown or secret.
@@ -205,8 +251,6 @@ fn is_withheld(
     if PUBLIC_ARGUMENTS.contains(&name) || matches!(value, Value::Null | Value::Bool(_)) {
         return false;
     }
-    let is_built_in =
-        modules::registry::find(module).is_some() || controller_actions::find(module).is_some();
     let traits = modules::registry::traits(module);
     let is_private_content = (CONTENT_ARGUMENTS.contains(&name)
         || traits.file_content_arguments.contains(&name))
@@ -216,7 +260,7 @@ fn is_withheld(
         None => is_private_content,
     };
     let is_withheld = is_withheld
-        || !is_built_in
+        || !is_built_in(module)
         || calls::is_original()
         || traits.withheld_arguments.contains(&name);
     if is_withheld {

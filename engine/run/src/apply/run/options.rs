@@ -17,6 +17,25 @@ use std::sync::Arc;
 /// Checks the plugins that were found for these playbooks.
 type PluginCheck = fn(&[PathBuf]) -> Result<(), Vec<Diagnostic>>;
 
+/// What a plan runs in the sandbox.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Observation {
+    /// `--no-observe`.
+    Nothing,
+    /// The registered commands with `changed_when: false`.
+    Queries,
+    /// `--observe`: other commands too. The plan also reads the packages that it would install.
+    Everything,
+}
+
+impl RunOptions {
+    /// Returns true if answers that may change decide a plan's conditions. The apply then needs the
+    /// allowance to run a task that they have ruled out.
+    pub fn expects_answers(&self) -> bool {
+        self.observation != Observation::Nothing && self.expects_answers.unwrap_or(!self.is_strict)
+    }
+}
+
 /// The options of a run and of its connections, from the command line and `ansible.cfg`. Variables
 /// and keywords override them.
 #[derive(Debug, Clone)]
@@ -138,9 +157,10 @@ pub struct RunOptions {
     /// `--lockstep`: turns off speculation, batching and caching, and puts a barrier after every
     /// task.
     pub disables_optimizations: bool,
-    /// `--observe`: a plan runs the commands that are declared to change nothing, in a sandbox, and
-    /// reads the packages that it would install.
-    pub observes: bool,
+    /// What a plan looks at, instead of leaving it unknown.
+    pub observation: Observation,
+    /// Whether answers that may change decide a plan's conditions. By default, they do unless it is strict.
+    pub expects_answers: Option<bool>,
     /// The saved plan being applied.
     pub saved_plan: Option<ReviewedPlan>,
     /// The ID that has been announced for the run, if any.

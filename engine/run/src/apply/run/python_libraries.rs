@@ -3,14 +3,18 @@
 //! Ansible's module library and the `module_utils` of each collection are separate archives, so
 //! that a host receives each only once, whichever modules use it.
 
+mod no_log;
+
 use host::processes::python::encode_cached_libraries;
 use language::files::inputs;
 use language::plugins::stand_ins;
 use playbook::library;
 use remote::ContentStore;
+use std::collections::BTreeSet;
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Cursor, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
@@ -70,6 +74,8 @@ pub(crate) struct PythonLibraries {
     packed: Mutex<Packed>,
     /// Readable while another thread packs.
     has_packed_any: AtomicBool,
+    /// The results of `no_log_options`, by a module's path.
+    no_log_options: Mutex<HashMap<PathBuf, Option<Arc<BTreeSet<String>>>>>,
 }
 
 #[derive(Default)]
@@ -96,6 +102,43 @@ impl PythonLibraries {
     /// Returns true until the first module's libraries have been packed.
     pub(crate) fn is_empty(&self) -> bool {
         !self.has_packed_any.load(Ordering::Relaxed)
+    }
+
+    /// Returns the options that a module, or a library that it names, declares with `no_log`. Returns
+    /// `None` if their source does not show that.
+    pub(crate) fn no_log_options(
+        &self,
+        module: &PythonModule<'_>,
+    ) -> Option<Arc<BTreeSet<String>>> {
+        let find = || {
+            let mut libraries: Files =
+                collection_files(module).ok()?.into_iter().flatten().collect();
+            if let Some(directory) = adjacent_utils(module) {
+                add_python_files(&directory, Path::new(""), inputs::read, &mut libraries).ok()?;
+            }
+            let (mut sources, mut names) = (vec![module.source.to_owned()], BTreeSet::new());
+            while let Some(source) = sources.pop() {
+                names.extend(no_log::declared_names(&source)?);
+                let imports = source.lines().filter(|line| {
+                    line.contains("import") || line.starts_with(' ') && line.ends_with(',')
+                });
+                let words: BTreeSet<&str> =
+                    imports.flat_map(|line| line.split([' ', '.', ','])).collect();
+                let is_imported = |path: &PathBuf, _: &mut Vec<u8>| {
+                    let file = path.with_extension("");
+                    let name =
+                        if file.ends_with("__init__") { file.parent() } else { Some(&*file) };
+                    name.and_then(|it| it.file_name()?.to_str())
+                        .is_some_and(|it| words.contains(it))
+                };
+                let imported = libraries.extract_if(.., is_imported);
+                sources
+                    .extend(imported.map(|(_, text)| String::from_utf8_lossy(&text).into_owned()));
+            }
+            Some(Arc::new(names))
+        };
+        let mut found = self.no_log_options.lock().unwrap_or_else(PoisonError::into_inner);
+        found.entry(module.path.to_path_buf()).or_insert_with(find).clone()
     }
 
     /// Packs a module's libraries and makes them available to hosts. Returns the `_support`
@@ -169,13 +212,7 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
             &["ansible"]
         }
     };
-    let adjacent_utils =
-        module.path.parent().and_then(Path::parent).map(|parent| parent.join("module_utils"));
-    let is_in_collection =
-        package_of(module.path).is_some_and(|package| package.contains(".plugins.modules"));
-    if let Some(adjacent_utils) =
-        adjacent_utils.filter(|directory| !is_in_collection && directory.is_dir())
-    {
+    if let Some(adjacent_utils) = adjacent_utils(module) {
         for package in packages {
             add_python_files(
                 &adjacent_utils,
@@ -186,6 +223,14 @@ fn core_files(module: &PythonModule<'_>) -> io::Result<Files> {
         }
     }
     Ok(files)
+}
+
+/// Returns the `module_utils` of the role or playbook that a module belongs to.
+fn adjacent_utils(module: &PythonModule<'_>) -> Option<PathBuf> {
+    let directory = module.path.parent()?.parent()?.join("module_utils");
+    let is_in_collection =
+        package_of(module.path).is_some_and(|package| package.contains(".plugins.modules"));
+    (!is_in_collection && directory.is_dir()).then_some(directory)
 }
 
 /// Adds the built-in replacements for the `ansible` package, under the archive path `package`.

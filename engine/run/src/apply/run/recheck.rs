@@ -21,8 +21,8 @@ use protocol::hash_map::HashMap;
 use protocol::kind::Kind;
 use protocol::value::Map;
 use protocol::wire::{
-    Inspection, Mode, Operation, Permission, Planning, ProcessSettings, Request, Resolution,
-    Response, Secrecy, Status, Subject,
+    Inspection, Mode, ObservedCommand, Operation, Permission, Planning, ProcessSettings,
+    RESULT_KIND, Request, Resolution, Response, Secrecy, Status, Subject,
 };
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
@@ -64,6 +64,8 @@ pub(crate) struct WatchedCall {
     pub(crate) module: String,
     pub(crate) args: Map,
     pub(crate) process: ProcessSettings,
+    /// Set if the plan has used the answer of its command.
+    pub(crate) observed_command: Option<Box<ObservedCommand>>,
     pub(crate) has_secrets: bool,
     pub(crate) is_hidden: bool,
     pub(crate) redactor: Arc<Redactor>,
@@ -208,7 +210,9 @@ impl Run {
                 "somebody else has changed the task's resources"
             );
             let Some(mut reviewer) = self.reviewer(&call.task, &call.host) else { continue };
-            if modules::registry::is_read_only(&call.module) {
+            if modules::registry::is_read_only(&call.module)
+                || foreign.iter().all(|change| *change.kind == *RESULT_KIND)
+            {
                 // A result may change all the time, which matters only if it enables a skipped task.
                 reviewer.report_foreign_result();
                 continue;
@@ -278,6 +282,7 @@ impl Run {
                 process: call.process.clone(),
                 planning: Planning {
                     reports_resolutions: !call.resolutions.is_empty(),
+                    observed_command: call.observed_command.clone(),
                     ..Planning::default()
                 },
                 secrecy: Secrecy { has_secrets: call.has_secrets, ..Secrecy::default() },

@@ -11,6 +11,7 @@ mod partial_plays;
 pub(crate) mod queries;
 mod renames;
 mod revocations;
+pub(crate) mod routine;
 pub(crate) mod skipped;
 pub(crate) mod source;
 pub(crate) mod takeover;
@@ -58,6 +59,7 @@ pub(crate) struct RunRecords {
     pub(crate) lacked_revocations: revocations::LackedRevocations,
     /// Where tasks have declared resources.
     pub(crate) ledger_usage: LedgerUsage,
+    pub(crate) routine: routine::RoutineCommands,
     /// The plays that may be meant for more hosts than they have selected.
     pub(crate) partial_plays: PartialPlays,
     /// Where the run's tasks come from.
@@ -82,6 +84,7 @@ impl RunRecords {
             guarded_tasks: Default::default(),
             lacked_revocations: Default::default(),
             ledger_usage: LedgerUsage::default(),
+            routine: Default::default(),
             partial_plays: PartialPlays::default(),
             source: RunSource::default(),
         }

@@ -11,7 +11,8 @@ use crate::vars::prediction::{
 use plan::event::Changed;
 
 /// Actions that decide which hosts run later tasks.
-const CONTROL_FLOW_ACTIONS: [&str; 5] = ["add_host", "assert", "fail", "group_by", "meta"];
+pub(super) const CONTROL_FLOW_ACTIONS: [&str; 5] =
+    ["add_host", "assert", "fail", "group_by", "meta"];
 
 /// Restricts the tasks that the task which has just run influences: through its variables, its
 /// included tasks, its handlers, its failure or its decision to continue.
@@ -32,6 +33,7 @@ pub(super) fn propagate(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcom
     for names in without_executing(|| ctx.assigned_variables(&ctx.scope, step.module())) {
         match names {
             UncertainNames::Set(name)
+            | UncertainNames::Unexpected(name)
             | UncertainNames::Included(name)
             | UncertainNames::Default(name) => restrict(Dependants::ReadersOf(&name)),
             UncertainNames::Any => {

@@ -47,12 +47,19 @@ impl TaskContext<'_> {
                 without_executing(|| add_host::record_if_conditional(self, scope, module));
             }
             if self.may_send_http_write(scope, module) {
+                if affects_later_tasks {
+                    self.record_unseen_step(scope).await;
+                }
                 return self.with_arguments(scope, outcome).0;
             }
             if !subject::module_may_change_host(module) {
                 return outcome;
             }
-            if affects_later_tasks && let Some(result) = self.simulate(scope, module).await {
+            // A `rescue` is approved by its arguments.
+            if affects_later_tasks
+                && !self.is_approved_with_block()
+                && let Some(result) = self.simulate(scope, module).await
+            {
                 return self.with_simulated_result(scope, outcome, result);
             }
             let (outcome, args) = self.with_arguments(scope, outcome);

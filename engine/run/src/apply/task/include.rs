@@ -302,6 +302,7 @@ fn evaluate_item(
     match ctx.evaluate_when(scope)? {
         (Condition::True, _) => {}
         (Condition::False, condition) => return Ok(IncludeDecision::Skipped(condition)),
+        (Condition::Unknown(_), _) if ctx.expected_condition(scope) == Some(true) => {}
         (Condition::Unknown(cause), _) => {
             return Ok(IncludeDecision::Unknown(
                 ctx.wait_for_unknown("may include: its condition depends on", &cause),

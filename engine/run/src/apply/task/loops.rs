@@ -1,5 +1,6 @@
 //! Runs a task for each item of its loop, and combines the results.
 
+use super::expected_answers;
 use crate::apply::context::TaskContext;
 use crate::apply::loop_items::{LoopControl, LoopItems};
 use crate::apply::outcome::TaskOutcome;
@@ -53,6 +54,9 @@ impl TaskContext<'_> {
                         self.evaluate_conditions(&self.inherited.when, &scope)
                     {
                         return Ok(self.skipped_by_condition(condition));
+                    }
+                    if let Some(outcome) = self.skip_loop_as_expected(task_loop, &scope) {
+                        return Ok(outcome);
                     }
                     let outcome = self
                         .plan_possible_run(
@@ -356,6 +360,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
     if status == Status::Skipped {
         value.insert("skipped".into(), Value::Bool(true));
     }
+    expected_answers::combine_flags(&mut value, &outcomes);
     let failure =
         outcomes.iter().find(|o| matches!(o.status, Status::Failed | Status::Unreachable));
     let mut facts: Option<Map> = None;
@@ -405,6 +410,7 @@ pub(super) fn combine_items(outcomes: Vec<TaskOutcome>, failure_ignored: bool) -
         is_certain_to_run: outcomes.iter().any(|o| o.is_certain_to_run && !o.changes.is_empty()),
         unreported: outcomes.iter().flat_map(|o| o.unreported.clone()).collect(),
         calls: outcomes.iter().flat_map(|o| o.calls.clone()).collect(),
+        ruled_out: outcomes.iter().flat_map(|o| o.ruled_out.clone()).collect(),
         changes: outcomes.into_iter().flat_map(|o| o.into_loop_changes(hidden)).collect(),
         value: value.into(),
     }

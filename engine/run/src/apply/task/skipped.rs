@@ -6,26 +6,26 @@ use crate::apply::module::arguments::{content, render_arguments, render_known_ar
 use crate::apply::module::subject::module_may_have_effects;
 use crate::apply::module::target::changed_delegate;
 use crate::apply::module::{http, placeholder, synchronized_files};
-use crate::apply::outcome::{TaskOutcome, UnreportedChange};
+use crate::apply::outcome::{SkippedCall, TaskOutcome, UnreportedChange};
 use crate::apply::run::secret_arguments::with_secrets_marked;
 use crate::vars::HostScope;
 use crate::vars::prediction::without_executing;
 use language::yaml::Node;
-use plan::calls::{Caller, Grant};
+use plan::calls::{CallLog, Caller, Grant};
 use plan::event::{Notice, Status};
 use playbook::short_name;
-use protocol::change::Change;
-use protocol::value::Value;
+use protocol::value::{Map, Value};
 
 impl TaskContext<'_> {
     /// Extends the allowance to the task, or to those of its items, that the plan has skipped.
     pub(super) fn record_skipped_calls(&self, outcome: &TaskOutcome) {
-        let Some(log) = self.call_log() else { return };
+        let Some(log) = self.call_log().filter(|log| !log.is_strict()) else { return };
+        outcome.ruled_out.iter().for_each(|skipped| self.record_skipped(log, skipped));
         let module = short_name(&self.task.action.module);
         let items = outcome.value.get("results").and_then(Value::as_list).unwrap_or_default();
         let has_skipped = outcome.status == Status::Skipped
             || items.iter().any(|item| item.get("skipped").is_some());
-        if !has_skipped || !module_may_have_effects(module) || log.is_strict() {
+        if !has_skipped || !module_may_have_effects(module) {
             return;
         }
         let mut scopes = Vec::new();
@@ -42,58 +42,83 @@ impl TaskContext<'_> {
                 if !self.are_false(&expected, &scope) || self.are_false(&fixed, &scope) {
                     continue;
                 }
-                let call = calls::capture(|| self.describe_call(&scope, module));
-                // A reviewer sees the gaps only in the call of a program.
-                if let Some(call) =
-                    call.filter(|call| self.runs_program() || call.is_known_except(&[]))
-                {
-                    let caller = Caller::of(&self.task_info);
-                    log.record_target(caller, self.host, &call);
-                    log.record(caller, self.host, &call, Grant::IfReached, false);
-                }
+                let args = if self.runs_program() {
+                    Ok(render_known_arguments(self, &scope))
+                } else {
+                    // The condition may exist to prevent this error.
+                    render_arguments(self, &scope)
+                };
+                let skipped = args.ok().and_then(|args| self.describe_skipped(&scope, args));
+                // Only a program is granted with gaps, because this result is rarely wrong.
+                let skipped =
+                    skipped.filter(|it| self.runs_program() || it.call.is_known_except(&[]));
+                skipped.iter().for_each(|skipped| self.record_skipped(log, skipped));
             }
         });
     }
 
-    /// Shows a skipped removal to the reviewer, or a program, of which nobody can tell what it destroys.
-    fn list_skipped(&self, scope: &HostScope, change: Change) {
-        let action =
-            UnreportedChange { change, unknown: true, delegate: changed_delegate(self, scope) };
-        let outcome = TaskOutcome {
-            hidden: scope.hidden,
-            unreported: vec![action],
-            ..TaskOutcome::skipped(None)
-        };
-        for UnreportedChange { change, delegate, .. } in outcome.redacted_unreported() {
+    /// Returns the call, if any, of a task that an expected answer rules out. Returns `None` for a
+    /// removal with unknown arguments, which a reviewer must not overlook.
+    pub(super) fn describe_ruled_out(&self, scope: &HostScope) -> Option<Vec<SkippedCall>> {
+        if !module_may_have_effects(short_name(&self.task.action.module)) {
+            return Some(Vec::new());
+        }
+        let args = render_known_arguments(self, scope);
+        let may_remove =
+            |state: &Value| state.first_unknown().is_some() || state.as_str() == Some("absent");
+        if args.get("state").is_some_and(may_remove)
+            && args.values().any(|value| value.first_unknown().is_some())
+        {
+            return None;
+        }
+        Some(self.describe_skipped(scope, args).into_iter().collect())
+    }
+
+    /// Grants a skipped call to the apply, and shows it to the reviewer.
+    fn record_skipped(&self, log: &CallLog, SkippedCall { call, listed }: &SkippedCall) {
+        let caller = Caller::of(&self.task_info);
+        log.record_target(caller, self.host, call);
+        log.record(caller, self.host, call, Grant::IfReached, false);
+        for UnreportedChange { change, delegate, .. } in listed.iter().cloned() {
             let (task, host) = (self.task_info.clone(), self.host.to_owned());
             self.run.observer.notice(&Notice::SkippedProgram { task, host, delegate, change });
         }
     }
 
-    /// Begins the call that the task would make. The condition may exist to prevent an error, which
-    /// therefore only leaves the call unknown.
-    fn describe_call(&self, scope: &HostScope, module: &str) {
-        let args = if self.runs_program() {
-            Ok(render_known_arguments(self, scope))
-        } else {
-            render_arguments(self, scope)
-        };
-        let Ok(args) = args else { return };
+    /// Returns the call that the task would make with these arguments. The plan shows removals, calls
+    /// with gaps, and programs, of which nobody can tell what they destroy.
+    fn describe_skipped(&self, scope: &HostScope, args: Map) -> Option<SkippedCall> {
+        let module = short_name(&self.task.action.module);
         if modules::registry::is_read_only(module) && !http::is_write(module, &args) {
-            return;
+            return None;
         }
         let mut args = with_secrets_marked(module, args, scope.hidden);
         self.run.host_secrets.mark_registered(self.host, &mut args);
-        self.begin_call(scope, module, &args);
-        self.predict_implementation(&args);
+        let mut changes = Vec::new();
+        let call = calls::capture(|| {
+            self.begin_skipped_call(scope, module, &args);
+            let has_gaps = calls::current().is_some_and(|call| !call.is_known_except(&[]));
+            changes = if self.runs_program() || has_gaps {
+                vec![placeholder::change(self, scope, module, &args)]
+            } else {
+                placeholder::removals(self, module, &args)
+            };
+        })?;
+        let delegate = changed_delegate(self, scope);
+        let action =
+            |change| UnreportedChange { change, unknown: true, delegate: delegate.clone() };
+        let outcome = TaskOutcome {
+            hidden: scope.hidden,
+            unreported: changes.into_iter().map(action).collect(),
+            ..TaskOutcome::skipped(None)
+        };
+        Some(SkippedCall { call, listed: outcome.redacted_unreported().collect() })
+    }
+
+    fn begin_skipped_call(&self, scope: &HostScope, module: &str, args: &Map) {
+        self.begin_call(scope, module, args);
+        self.predict_implementation(args);
         content::mark_unknown_in_call(module);
-        if self.runs_program() {
-            self.list_skipped(scope, placeholder::change(self, scope, module, &args));
-        } else if args.values().all(|value| value.first_unknown().is_none()) {
-            for removal in placeholder::removals(self, module, &args) {
-                self.list_skipped(scope, removal);
-            }
-        }
         // Without its source, the call matches none of the apply, which is then refused.
         if module == "synchronize"
             && let Ok(Some(digest)) = synchronized_files::read_source(self, scope, args.clone())
@@ -102,7 +127,7 @@ impl TaskContext<'_> {
         }
         if content::may_send_content(module)
             && let Ok(content::ModuleCall::Ready { args, display, .. }) =
-                content::prepare(self, scope, module, args)
+                content::prepare(self, scope, module, args.clone())
         {
             content::add_to_call(&args, &display);
         }

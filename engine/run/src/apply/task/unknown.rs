@@ -2,7 +2,7 @@
 //! that they may produce are unknown from then on, and are never guessed. An apply that depends on
 //! an unknown value fails.
 
-use super::loops::common_delegate;
+use super::loops::{combine_items, common_delegate};
 use super::{handlers, include};
 use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, step_scope};
@@ -13,6 +13,7 @@ use crate::apply::outcome::{TaskOutcome, UnreportedChange};
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
+use crate::apply::run::options::Observation;
 use crate::graph::{SectionKind, Step};
 use crate::vars::prediction::{self, without_executing};
 use crate::vars::{HostScope, UncertainNames};
@@ -36,6 +37,9 @@ impl TaskContext<'_> {
         if !self.run.mode.predicts_apply()
             || outcome.status != Status::Ok
             || self.is_observed(outcome)
+            || self.expect_failure(scope, outcome)
+            // `run_as_expected` has done this.
+            || matches!(outcome.value, Value::Unknown(_)) && outcome.value.has_expectation()
         {
             return;
         }
@@ -66,23 +70,27 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Returns true if `--observe` has found the result of the task's command, or of each item's.
+    /// Returns true if the sandbox has found the certain result of the task's command, or of each item's.
     pub(crate) fn is_observed(&self, outcome: &TaskOutcome) -> bool {
         let is_known = |result: &Value| match result.get("rc") {
             Some(code) => code.first_unknown().is_none(),
             None => result.get("skipped").is_some(),
         };
         let items = outcome.value.get("results").and_then(Value::as_list);
-        // With `check_mode: false`, a command that reports a change has run outside the sandbox.
-        let reports_observed_command = || {
-            let traits = controller_actions::traits(playbook::short_name(&self.task.action.module));
-            !outcome.changes.is_empty()
-                && traits.only_runs_program
+        // With `check_mode: false`, a command may have run outside the sandbox.
+        let is_sandboxed = || {
+            let module = playbook::short_name(&self.task.action.module);
+            (controller_actions::traits(module).only_runs_program || module == "raw")
                 && self.inherited.innermost_keyword("check_mode").is_none()
         };
-        self.run.options.observes
+        let (is_query, is_reported) = (!outcome.unreported.is_empty(), !outcome.changes.is_empty());
+        let may_be_observed = match self.run.options.observation {
+            Observation::Nothing => false,
+            Observation::Queries => is_query && is_sandboxed(),
+            Observation::Everything => is_query || is_reported && is_sandboxed(),
+        };
+        may_be_observed
             && self.run.mode.predicts_apply()
-            && (!outcome.unreported.is_empty() || reports_observed_command())
             && items.map_or_else(|| is_known(&outcome.value), |items| items.iter().all(is_known))
     }
 
@@ -150,9 +158,8 @@ impl TaskContext<'_> {
     }
 }
 
-/// Lists a task in a `rescue` as one that may run. If the plan cannot predict whether the block
-/// fails, the task's effects are unknown from then on. Otherwise the task is approved with
-/// its block, and the rest of the plan assumes that the block succeeds.
+/// Lists a task in a `rescue`, which is approved with its block. If the plan cannot predict whether
+/// the block fails, the task's effects are unknown from then on.
 pub(crate) async fn plan_possible_rescue(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
@@ -238,6 +245,11 @@ pub(crate) async fn plan_possibly_included_task(
         uncertain_include.is_fully_planned.fetch_and(nested.is_complete, Ordering::Relaxed);
         return nested.may_set;
     }
+    if uncertain_include.is_unexpected
+        && let Some(may_set) = ctx.rule_out_included_task()
+    {
+        return may_set;
+    }
     let reason = format!("runs only if {} is included", uncertain_include.name);
     ctx.plan_possible_task(&reason, !uncertain_include.is_in_unneeded_rescue).await
 }
@@ -249,6 +261,25 @@ impl TaskContext<'_> {
         self.task
             .registered_names()
             .map(move |name| (UncertainNames::Set(name.clone()), origin.clone()))
+    }
+
+    /// Records a task of an include that is expected to be skipped, and returns the variables that it
+    /// may set. Returns `None` if the plan must list it as one that may run.
+    fn rule_out_included_task(&self) -> Option<Vec<(UncertainNames, String)>> {
+        let scopes = self.possible_item_scopes().into_iter();
+        let scopes =
+            scopes.filter(|it| !without_executing(|| self.are_false(&self.inherited.when, it)));
+        let items: Option<Vec<_>> =
+            scopes.map(|scope| self.rule_out(&scope, TaskOutcome::skipped(None))).collect();
+        let mut outcome = combine_items(items?, false);
+        // Not `Skipped`, because the task's own conditions have not ruled it out.
+        (outcome.status, outcome.value) = (Status::Ok, Value::Null);
+        self.record_skipped_calls(&outcome);
+        self.run.progress.record_task_in_blocks(self.host, &self.inherited.sections, false);
+        let origin = self.variable_origin();
+        let registered = self.task.registered_names().cloned().map(UncertainNames::Unexpected);
+        let may_set = registered.map(|names| (names, origin.clone()));
+        Some(self.mark_variables_unknown(may_set.chain(outcome.possibly_set_variables).collect()))
     }
 
     /// Lists a task that the plan does not reach as one that may run, together with its handlers.
@@ -283,8 +314,8 @@ impl TaskContext<'_> {
             is_loop_result: items.iter().any(|item| item.delegate != items[0].delegate),
             ..TaskOutcome::unknown(self.register_name(), reason.into())
         };
-        // Such a task is no pending change, and neither are its handlers.
-        let is_fallback = self.is_in_unneeded_rescue();
+        // Such a task is no pending change.
+        let is_fallback = self.is_approved_with_block();
         if is_fallback {
             self.list_fallback(&items);
         } else if items.iter().any(|item| !item.changes.is_empty()) {
@@ -302,8 +333,9 @@ impl TaskContext<'_> {
         });
         let names = self.task.registered_names().chain(assigned);
         self.run.progress.record_block_variables(self.host, &self.inherited.sections, names);
+        // A handler may destroy something, which the apply does only if the plan lists it.
         if may_change
-            && !is_fallback
+            && !self.is_in_unneeded_rescue()
             && !self.changes_nothing()
             && let Ok(names) = self.notified_handlers(&self.scope)
         {
@@ -335,7 +367,20 @@ impl TaskContext<'_> {
             && !self.run.progress.may_rescue(self.host, sections)
     }
 
-    /// Lists what a task in an unneeded `rescue` would do.
+    /// Returns true for a task in a `rescue` that is no pending change. Only a `rescue` that may be all
+    /// there is to do is one: that of a block without changes, which may fail nevertheless.
+    pub(crate) fn is_approved_with_block(&self) -> bool {
+        if let Some(include) = &self.uncertain_include {
+            return include.is_approved_with_block;
+        }
+        let (progress, sections) = (&self.run.progress, &self.inherited.sections);
+        self.is_in_unneeded_rescue()
+            || self.run.mode.predicts_apply()
+                && !progress.is_active_in(self.host, sections)
+                && progress.rescues_change(self.host, sections)
+    }
+
+    /// Lists what a task in an approved `rescue` would do.
     fn list_fallback(&self, items: &[TaskOutcome]) {
         let rescue = if self.run.progress.rescues_change(self.host, &self.inherited.sections) {
             Rescue::OfChange
@@ -390,7 +435,12 @@ impl TaskContext<'_> {
 
 /// Returns true if it is unknown at plan time whether the task fails.
 pub(crate) fn may_fail(outcome: &TaskOutcome) -> bool {
-    outcome.status == Status::Unknown || outcome.value.first_unknown().is_some()
+    let value = outcome.value.as_expected();
+    // A command's times are never known.
+    let is_expected_to_succeed = outcome.value.has_expectation()
+        && value.get("failed") == Some(&Value::Bool(false))
+        && outcome.changes.is_empty();
+    outcome.status == Status::Unknown || value.first_unknown().is_some() && !is_expected_to_succeed
 }
 
 /// Returns true if the task runs a command that is only partly unknown. That is always a change.

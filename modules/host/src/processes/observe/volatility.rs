@@ -79,6 +79,9 @@ pub(super) fn volatile_source(seen: &Observation, source: &str) -> Option<String
     if has_read(sandbox::NETWORK_STATE) && output.split_whitespace().any(is_countdown) {
         return Some("the remaining lifetime of an address or route".into());
     }
+    if has_read(sandbox::FIREWALL_STATE) && output.contains("counter packets") {
+        return Some("the firewall's counters".into());
+    }
     // This program looks at the name of its tracer, to detect a container.
     let runs_localectl = seen.reads.keys().any(|path| path.ends_with("localectl"));
     let mut inputs = seen.reads.iter().filter(|(path, access)| {

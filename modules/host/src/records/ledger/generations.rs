@@ -142,6 +142,35 @@ impl Ledger {
         self.last_run(owner, scope)?.commit.as_ref()
     }
 
+    /// Returns true if a project has had a successful apply since its last destroy.
+    pub(super) fn was_applied(&self, owner: &TaskOwner) -> bool {
+        let runs = self.runs.iter().rev().filter(|past| past.belongs_to(owner));
+        let mut applies = runs.take_while(|past| !past.is_destroy).flat_map(|it| it.generations(0));
+        applies.any(|run| run.outcome == RunOutcome::Succeeded && !run.is_undo)
+    }
+
+    /// Returns the digests of the commands that a project's last whole apply ran without a trigger.
+    pub(super) fn routine_commands(&self, owner: &TaskOwner, scope: &RunScope) -> BTreeSet<String> {
+        let runs = self.runs.iter().filter(|past| past.belongs_to(owner));
+        let runs = runs.filter(|past| scope.covers_inventory(&past.inventory));
+        runs.flat_map(|past| &past.routine_commands).cloned().collect()
+    }
+
+    /// Stores a whole apply's routine commands with the project's last generation. The apply may not be
+    /// a generation itself, if it has changed nothing.
+    fn replace_routine_commands(&mut self, report: &RunReport) {
+        let RunReport { run, scope, .. } = report;
+        for host_run in &run.hosts {
+            let owner = TaskOwner { project: run.project.clone(), host: host_run.host.clone() };
+            let mut commands = scope.routine_commands.clone();
+            for past in self.runs.iter_mut().rev() {
+                if past.belongs_to(&owner) && scope.covers_inventory(&past.inventory) {
+                    past.routine_commands = std::mem::take(&mut commands);
+                }
+            }
+        }
+    }
+
     fn last_run(&self, owner: &TaskOwner, scope: &RunScope) -> Option<&RecordedRun> {
         self.runs
             .iter()
@@ -209,6 +238,9 @@ impl Ledger {
         self.remove_unused_deployments();
         let has_other_tasks = declared_before != self.declared_digests(&report.run.project);
         self.add_generation(ended, changes, has_other_tasks);
+        if ended.outcome == RunOutcome::Succeeded && !report.scope.omits_tasks && !is_undo(report) {
+            self.replace_routine_commands(report);
+        }
     }
 
     /// Records a task that ended after its run, without a new generation.
@@ -326,6 +358,7 @@ impl Ledger {
             inventory: scope.inventory.clone(),
             playbooks: scope.playbooks.clone(),
             changes: Some(changes),
+            routine_commands: BTreeSet::new(),
         });
         self.trim_history();
     }

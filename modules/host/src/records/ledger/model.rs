@@ -80,6 +80,9 @@ pub(super) struct RecordedRun {
     /// `None` for the runs of earlier releases.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) changes: Option<RunChanges>,
+    /// See `Ledger::routine_commands`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) routine_commands: BTreeSet<String>,
 }
 
 /// The git commit that a run was started from.

@@ -72,6 +72,8 @@ pub struct Inspection {
     pub conflicts: Vec<String>,
     /// The commit of the project's last recorded run.
     pub last_commit: Option<Commit>,
+    /// The digests of the commands that its last whole apply ran without a trigger or a guard.
+    pub routine_commands: BTreeSet<String>,
     /// True if root has a ledger too, which this user cannot read.
     pub root_has_ledger: bool,
     /// Secrets that may appear in names.

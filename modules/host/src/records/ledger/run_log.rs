@@ -232,6 +232,7 @@ impl RunLog {
             }
         }
         inspection.last_commit = ledger.last_commit(&owner, &report.scope).cloned();
+        inspection.routine_commands = ledger.routine_commands(&owner, &report.scope);
         inspection.granted_again = ledger.revoked_access(report);
         inspection
             .granted_again

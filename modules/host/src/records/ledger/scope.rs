@@ -43,6 +43,9 @@ pub struct RunScope {
     pub unrepeatable_handlers: Vec<PendingHandler>,
     /// The digests of its commands, if they are all that an undo cannot revert.
     pub commands: BTreeSet<String>,
+    /// The digests of the commands that it has run without a trigger or a guard.
+    #[serde(default)]
+    pub routine_commands: BTreeSet<String>,
     /// The health checks of its waves.
     pub checks: super::undo::WaveChecks,
     /// The time since it started.

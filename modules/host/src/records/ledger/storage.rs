@@ -145,6 +145,12 @@ pub(crate) fn record_interrupted_run(run: Run, declarations: &[Declaration]) -> 
     update_folded(|ledger| ledger.record_run(&mut host, &ended)).map(drop)
 }
 
+/// Returns true if this user's ledger is readable, and has a successful apply of a project since its
+/// last destroy.
+pub fn was_applied(owner: &TaskOwner) -> bool {
+    read_folded().is_ok_and(|ledger| ledger.was_applied(owner))
+}
+
 /// Returns true if this user has a ledger, or root has one and this user has chosen no other state directory.
 pub fn exists() -> bool {
     store::state_file_path(FILE_NAME).is_some_and(|file| file.exists())

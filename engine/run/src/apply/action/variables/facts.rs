@@ -2,7 +2,7 @@
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::ContentDisplay;
-use crate::apply::module::arguments::argument_diagnostic;
+use crate::apply::module::arguments::{argument_diagnostic, render_arguments};
 use crate::apply::module::request::send_request;
 use crate::apply::module::target::{facts_delegate, resolve_target};
 use crate::apply::outcome::action_result::{ActionResult, FactOwner, result_from_response};
@@ -30,6 +30,15 @@ pub(crate) fn set_fact(
         return Ok(ActionResult::failed(
             "No key/value pairs provided, at least one is required for this action to succeed",
         ));
+    }
+    if args.values().any(|value| value.first_unknown().is_some())
+        && let Some(Ok(expected)) = ctx.expect(|| render_arguments(ctx, scope))
+    {
+        for (name, value) in &mut args {
+            if let Some(expected) = expected.get(name) {
+                *value = value.expecting(&fact_value(expected.clone()));
+            }
+        }
     }
     let args = match render_variable_names(ctx, scope, args)? {
         Ok(args) => args,

@@ -6,14 +6,15 @@ use crate::apply::context::calls;
 use crate::apply::module::check_mode::{is_only_checked, may_change_host};
 use crate::apply::module::environment::{EnvironmentVariables, render_environment};
 use crate::apply::module::{ContentDisplay, controller_files, http, journal, revert_after};
+use crate::apply::run::options::Observation;
 use crate::apply::run::redaction::Redactor;
 use contract::module::{Effects, Module};
 use language::diagnostic::Result;
 use language::yaml::Data;
 use protocol::change::ResourcePattern;
-use protocol::ledger::TaskMetadata;
+use protocol::ledger::{TaskMetadata, TaskOwner};
 use protocol::value::{Map, Value};
-use protocol::wire::{Mode, Planning, RollbackTimer};
+use protocol::wire::{Mode, ObservedCommand, Planning, RollbackTimer};
 use std::sync::Arc;
 
 /// The decisions that are still needed when the response arrives.
@@ -97,6 +98,10 @@ impl<'a> ModuleCall<'a> {
         if traits.ignores_home_variable {
             environment.retain(|(name, _)| name != "HOME");
         }
+        // `raw` comes here only as a query, and gets no `environment` in the apply.
+        if playbook::short_name(&ctx.task.action.module) == "raw" {
+            environment.clear();
+        }
         let mode = self.mode(targets.is_some())?;
         let conditional_task = calls::conditional_task();
         let recording_host = ctx.run.recording_host(ctx.host, target);
@@ -116,6 +121,8 @@ impl<'a> ModuleCall<'a> {
         let rollback_timer = revert_after::rollback_timer(ctx, scope)?;
         let placeholder_cause = display.placeholder_cause.as_ref();
         let is_only_checked = is_only_checked(ctx, scope);
+        let observed_command =
+            self.observed_command(mode, recording_host, conditional_task.is_some());
         let planning = Planning {
             // A temporary path has another name each time.
             reports_present_changes: ctx.run.options.baselines.is_some()
@@ -129,7 +136,10 @@ impl<'a> ModuleCall<'a> {
             is_only_checked,
             is_before_any_change: !ctx.run.mode.is_apply()
                 && ctx.run.progress.has_no_possible_effects(),
-            observes: self.observes(mode, conditional_task.is_some()),
+            observes: ctx.run.options.observation == Observation::Everything
+                && self.may_observe()
+                && (observed_command.is_some() || !self.runs_process()),
+            observed_command,
             conditional_task,
             // Targets and `revert_after` need the individual paths.
             summarises_trees: matches!(mode, Mode::Plan { .. })
@@ -223,27 +233,56 @@ impl<'a> ModuleCall<'a> {
         redactor
     }
 
-    /// Returns true if `--observe` applies to the call. Also records whether it would help, for the
-    /// hint at the end of a plan.
-    fn observes(&self, mode: Mode, is_conditional: bool) -> bool {
-        let ctx = self.ctx;
-        if !ctx.run.mode.predicts_apply() || !self.is_live_in_apply() {
-            return false;
-        }
-        if !self.runs_process() {
-            return ctx.run.options.observes;
-        }
-        let claim = self.change_claim();
-        let is_query = claim == ChangeClaim::Never && !mode.is_live();
-        if is_query && ctx.task.register.is_some() {
-            ctx.run.progress.record_observable_command();
-        }
+    fn may_observe(&self) -> bool {
+        self.ctx.run.mode.predicts_apply() && self.is_live_in_apply()
+    }
+
+    /// Returns the settings for running the call's command in the sandbox, if a plan does. Otherwise
+    /// records whether `--observe` would help, for the hint at the end of a plan.
+    fn observed_command(
+        &self,
+        mode: Mode,
+        recording_host: Option<&str>,
+        is_conditional: bool,
+    ) -> Option<Box<ObservedCommand>> {
+        let ModuleCall { ctx, target, .. } = *self;
+        let (task, options, claim) = (ctx.task, &ctx.run.options, self.change_claim());
+        let is_query = claim == ChangeClaim::Never;
         // The output of a command that may not run, or runs with other variables, is of no use.
         let is_other_command = is_conditional || calls::has_unknown_environment();
         // Handlers and background jobs exist to change something, which the sandbox would stop.
         let is_meant_to_change = claim == ChangeClaim::Always
-            || !is_query && (ctx.task_info.handler || ctx.task.background.is_some());
-        ctx.run.options.observes && !is_other_command && !is_meant_to_change
+            || !is_query && (ctx.task_info.handler || task.background.is_some());
+        if !self.may_observe()
+            || !self.runs_process()
+            || mode.is_live()
+            || is_other_command
+            || is_meant_to_change
+        {
+            return None;
+        }
+        let is_observed = match options.observation {
+            Observation::Nothing => return None,
+            Observation::Queries => {
+                is_query && task.register.is_some() && task.background.is_none()
+            }
+            Observation::Everything => true,
+        };
+        if !is_observed {
+            task.register.iter().for_each(|_| ctx.run.progress.record_observable_command());
+            return None;
+        }
+        let prediction = ctx.run.fleet.prediction.as_ref()?;
+        let owner = options.project.clone().zip(recording_host);
+        // A task with `until` waits for its answer to change.
+        let waits = task.until.is_some() || task.retries.is_some();
+        Some(Box::new(ObservedCommand {
+            may_expect_answer: options.expects_answers() && is_query && !waits,
+            owner: owner.map(|(project, host)| TaskOwner { project, host: host.to_owned() }),
+            follows_unseen_step: [ctx.host, &target.connection.host]
+                .iter()
+                .any(|machine| prediction.expectations.has_unseen_step(machine)),
+        }))
     }
 
     /// Returns true if the module does nothing but run a process of the user's choice.

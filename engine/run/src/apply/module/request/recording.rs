@@ -14,7 +14,7 @@ use language::diagnostic::{Kind, Result};
 use plan::resolutions::Resolved;
 use protocol::change::{Action, Change};
 use protocol::value::Value;
-use protocol::wire::{Request, Response, Status};
+use protocol::wire::{RESULT_KIND, Request, Response, Status};
 use transport::ConnectionKind;
 
 impl ModuleCall<'_> {
@@ -34,6 +34,7 @@ impl ModuleCall<'_> {
                 module: module.to_owned(),
                 args: request.args.clone(),
                 process: request.process.clone(),
+                observed_command: request.planning.observed_command.clone(),
                 has_secrets: decisions.has_secrets,
                 is_hidden: scope.hidden,
                 redactor: decisions.redactor.clone(),
@@ -69,10 +70,20 @@ impl ModuleCall<'_> {
         response: &mut Response,
     ) {
         if let Some((call, baseline)) = call.zip(response.present_changes.take())
-            && matches!(response.status, Status::Done | Status::Skipped)
+            && (matches!(response.status, Status::Done | Status::Skipped)
+                || baseline.iter().any(|change| *change.kind == *RESULT_KIND))
         {
+            // Without an answer in the plan, the recheck has none to compare.
+            let has_answer = baseline.iter().any(|change| *change.kind == *RESULT_KIND);
+            let observed_command = call.observed_command.clone().filter(|_| has_answer);
             let resolutions = std::mem::take(&mut response.resolutions);
-            Box::pin(self.ctx.run.watch_call(WatchedCall { baseline, resolutions, ..*call })).await;
+            Box::pin(self.ctx.run.watch_call(WatchedCall {
+                baseline,
+                resolutions,
+                observed_command,
+                ..*call
+            }))
+            .await;
         }
     }
 

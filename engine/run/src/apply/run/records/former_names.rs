@@ -271,6 +271,7 @@ impl Run {
         let former_names = self.records.former_names.for_host(host);
         for inspection in ledger_inspections {
             self.warn_about_handovers(inspection);
+            self.records.routine.record_last_applied(host, &inspection.routine_commands);
             let warnings = &self.records.former_names.rename_warnings;
             self.report_reverted_revocations(host, &inspection.granted_again, warnings);
             let similar = inspection.similar_deployments.iter().filter(|candidate| {

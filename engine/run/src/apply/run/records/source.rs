@@ -230,6 +230,7 @@ impl Run {
             },
             operator_homes,
             deleted_projects: self.records.former_names.deleted_projects(host),
+            routine_commands: self.records.routine.digests(host),
             is_destroy: self.is_destroy(),
             is_pruning: self.options.prune.is_some(),
             elapsed: self.records.started.elapsed(),

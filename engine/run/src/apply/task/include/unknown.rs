@@ -42,8 +42,10 @@ pub(crate) async fn plan_uncertain_include(ctx: &TaskContext<'_>, step: &Step) -
         log.mark_disturbed(ctx.host);
     }
     for request in &possible.requests {
+        let is_unexpected = planned.is_complete && is_unexpected(ctx, request);
         let PlannedInclude { may_set, is_complete } =
-            expand_possible_include(ctx, step, request, possible.has_unknown_items).await;
+            expand_possible_include(ctx, step, request, possible.has_unknown_items, is_unexpected)
+                .await;
         planned.may_set.extend(may_set);
         planned.is_complete &= is_complete;
     }
@@ -51,6 +53,14 @@ pub(crate) async fn plan_uncertain_include(ctx: &TaskContext<'_>, step: &Step) -
         planned.may_set.extend(mark_all_unknown(ctx).await.may_set);
     }
     planned
+}
+
+/// Returns true if the expected answers rule out one request of an include.
+fn is_unexpected(ctx: &TaskContext<'_>, request: &IncludeRequest) -> bool {
+    let scope = ctx.scope.with_locals(request.context.locals.clone());
+    !ctx.is_approved_with_block()
+        && (ctx.uncertain_include.as_ref().is_some_and(|outer| outer.is_unexpected)
+            || ctx.expected_condition(&scope) == Some(false))
 }
 
 /// Extends the allowance to the tasks of an include that the plan cannot list.
@@ -166,6 +176,7 @@ async fn expand_possible_include(
     step: &Step,
     request: &IncludeRequest,
     may_repeat: bool,
+    is_unexpected: bool,
 ) -> PlannedInclude {
     if std::iter::successors(ctx.uncertain_include.as_ref(), |uncertain_include| {
         uncertain_include.parent.as_ref()
@@ -226,6 +237,8 @@ async fn expand_possible_include(
     let uncertain_include = Arc::new(UncertainInclude {
         name,
         is_in_unneeded_rescue: ctx.is_in_unneeded_rescue(),
+        is_approved_with_block: ctx.is_approved_with_block(),
+        is_unexpected,
         key: request.key.clone(),
         parent: ctx.uncertain_include.clone(),
         conditions: offline::possible_include_conditions(ctx, request),
