@@ -61,6 +61,20 @@ fn other_inputs_stop_the_host() {
 }
 
 #[test]
+fn only_a_query_runs_again_after_an_edit() {
+    let site = |keywords: &str| {
+        let migrate = MIGRATE.replace('}', &format!(", changed_when: false, {keywords}}}"));
+        failed_site(&format!("{{template: {{src: stamp.j2, dest: ./stamp}}}}, {migrate}, {GATE}"))
+    };
+    let resume = RESUME.replace("=1", "=2");
+    let project = site("");
+    assert_stops_at_migration(&project, &resume);
+    for keywords in ["register: it", "check_mode: false", "retries: 1"] {
+        site(keywords).run(0, &resume);
+    }
+}
+
+#[test]
 fn a_stored_random_value_stops_the_host() {
     let release = "{set_fact: {release: '{{ 1000000000 | random }}'}}";
     let project = failed_site(&format!(

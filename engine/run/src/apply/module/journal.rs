@@ -10,6 +10,7 @@ use data_encoding::HEXLOWER;
 use hmac::{Hmac, KeyInit, Mac};
 use language::diagnostic::{Diagnostic, Result};
 use language::template::with_constant_volatile_values;
+use language::yaml::Data;
 use protocol::ledger::TaskMetadata;
 use protocol::value::{Map, Value};
 use protocol::wire::{JobSettings, JournalStep, Mode, Operation, Permission, Request, Response};
@@ -129,9 +130,19 @@ fn may_not_repeat(ctx: &TaskContext<'_>, module: &str, args: &Map) -> bool {
         |module: &str| module == "raw" || modules::registry::traits(module).only_runs_program;
     let is_job = module == JOB_MODULE && is_command(playbook::short_name(&ctx.task.action.module));
     (is_command(module) || is_job || http::is_write(module, args))
-        && !ctx.task.is_declared_unchanging()
+        && !is_query(ctx)
         // What cleans up after a failure must run again after the task has been retried.
         && !ctx.run.progress.has_failed(ctx.host)
+}
+
+/// Returns true if the playbook uses a task as a query: it reads its result, retries it, or runs it in plans.
+/// `changed_when: false` alone proves nothing, because roles also use it to hide a change.
+fn is_query(ctx: &TaskContext<'_>) -> bool {
+    let check_mode = ctx.inherited.innermost_keyword("check_mode");
+    let runs_in_plans = check_mode.is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+    let is_retried = ctx.task.until.is_some() || ctx.task.retries.is_some();
+    ctx.task.is_declared_unchanging()
+        && (ctx.task.register.is_some() || runs_in_plans || is_retried)
 }
 
 /// Like `build_step`, for the start of an async job. Journals store the digest, so these names must
