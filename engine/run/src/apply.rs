@@ -43,7 +43,7 @@ pub use run::mode::Mode;
 pub use run::options::{CommandLine, Observation, PruneSettings, ReviewedPlan, RunOptions};
 pub use run::progress::{HostExit, Progress};
 pub use run::pruning::{PruneDecision, PruneSelection};
-pub use run::records::ledger::RunId;
+pub use run::records::run_id::RunId;
 pub use run::records::undo::{UndoOptions, UndoScope, UndoTarget};
 pub use run::selection::{ROLE_TARGET, TargetFilter};
 pub use run::{PlayListing, PlayOccurrence, Run, RunParts, has_abandoned_wave, new_run};

@@ -13,6 +13,7 @@ mod pending;
 mod play;
 mod playbook_dir;
 pub mod prediction;
+pub(crate) mod references;
 mod scope;
 mod task_results;
 mod unknown;

@@ -117,6 +117,7 @@ pub(crate) fn build_graph(
     lock(&run.upcoming_plays).push_back(UpcomingPlay {
         name: name.clone(),
         hosts: batch.instance.batch.clone(),
+        instance: batch.instance.clone(),
         outline: PlayOutline::new(&steps),
     });
     if batch.instance.batch.is_empty() && super::run::is_optional(occurrence) {

@@ -57,7 +57,7 @@ use pruning::Pruning;
 use python_libraries::PythonLibraries;
 use records::RunRecords;
 use records::commit::CommitLookup;
-use records::ledger::RunId;
+use records::run_id::RunId;
 use remote::Remotes;
 use replayed_checks::ReplayedChecks;
 use rules::RunRules;

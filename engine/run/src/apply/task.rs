@@ -18,6 +18,7 @@ mod skipped;
 pub(crate) mod statistics;
 mod trigger;
 mod undefined;
+mod undo_checks;
 pub(crate) mod unknown;
 
 use super::run::records::unfinished_tasks;
@@ -199,14 +200,14 @@ async fn run_and_commit(
         && ctx.may_notify();
     if let Some(dependents) =
         ctx.dependents().filter(|_| outcome.changed == Changed::No && task.changed_when.is_some())
-        && !batch.open_changes(host).contains(&dependents.name)
+        && !run.records.open_changes.names(host).contains(&dependents.name)
     {
         // The host has recorded them for a change that `changed_when` denies.
         Box::pin(batch.withdraw_notifications(run, host, vec![dependents.name.clone()])).await;
     }
     let elapsed = run.progress.record_task_duration(host, started);
     health_checks::record_task(&ctx, step, &outcome);
-    health_checks::record_for_undo(&ctx, step, &outcome, elapsed);
+    undo_checks::record(&ctx, step, &outcome, elapsed);
     if run.mode.is_apply() && batch.has_serial() {
         Box::pin(abandoned_waves::record_task(&ctx, step, &outcome)).await;
     }

@@ -46,6 +46,7 @@ pub struct Compiler {
     pub left_out: Mutex<Vec<Arc<Task>>>,
     /// The IDs of the steps on whose change one of those tasks depends.
     pub(crate) awaited_by_left_out: Mutex<std::collections::HashSet<u32>>,
+    awaited_by_includes: Mutex<include_search::AwaitedByIncludes>,
     /// `private_role_vars`: true if the variables of a role are hidden from the play unless the
     /// role is called as `public`.
     pub private_roles: Option<bool>,
@@ -90,6 +91,7 @@ impl Compiler {
             selection,
             left_out: Mutex::default(),
             awaited_by_left_out: Mutex::default(),
+            awaited_by_includes: Mutex::default(),
             private_roles: None,
             facts_modules: Vec::new(),
             next_id: AtomicU32::new(1),

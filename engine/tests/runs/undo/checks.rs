@@ -63,6 +63,63 @@ fn an_assertion_on_a_command_is_left_to_the_operator() {
 }
 
 #[test]
+fn an_assertion_through_another_variable_is_left_to_the_operator() {
+    let look = "{stat: {path: '{{ playbook_dir }}/broken'}, register: broken}";
+    let is_fine = "is_fine: '{{ not broken.stat.exists }}'";
+    let judge = "{name: Judge, assert: {that: is_fine}}";
+    let all_hosts = "groups.all | map('extract', hostvars, 'broken') | select('defined') | list";
+    let looped = look.replace("register", "loop: [1], register");
+    for tasks in [
+        format!("{look}, {{name: Judge, assert: {{that: is_fine}}, vars: {{{is_fine}}}}}"),
+        format!("{look}, {{set_fact: {{{is_fine}}}}}, {judge}"),
+        format!("{look}, {{block: [{judge}], vars: {{{is_fine}}}}}"),
+        format!("{look}, {{name: Judge, assert: {{that: is_fine_in_play}}}}"),
+        format!("{look}, {{name: Judge, assert: {{that: [broken.stat is defined, is_fine_in_play]}}}}"),
+        format!("{look}, {{name: Judge, fail: {{}}, when: not is_fine_in_play}}"),
+        format!("{look}, {{name: Judge, debug: {{}}, failed_when: not is_fine_in_play}}"),
+        format!("{look}, {{name: Judge, assert: {{that: false}}, when: broken.stat.exists}}"),
+        format!("{look}, {{name: Judge, assert: {{that: seen | length > 0}}, vars: {{seen: \"{{{{ {all_hosts} }}}}\"}}}}"),
+        format!("{looped}, {{name: Judge, assert: {{that: not item.stat.exists}}, loop: '{{{{ broken.results }}}}'}}"),
+        format!("{look}, {}", look.replace("register", "name: Judge, until: is_fine_in_play, register")),
+        "{setup: {gather_subset: min}}, {name: Judge, assert: {that: ansible_facts.user_id is defined}}".into(),
+    ] {
+        let project = project();
+        let keywords = "serial: 1, vars: {is_fine_in_play: '{{ inner }}', inner: '{{ not broken.stat.exists }}'}";
+        write_playbook(&project, keywords, &[&conf_task("{{ release }}"), &tasks]);
+        for release in ["one", "two"] {
+            project.run(0, &format!("{APPLY} -e release={release}"));
+        }
+        let (code, output) = project.try_run(UNDO, &[]);
+        assert!(code == Some(2) && output.contains("cannot repeat `Judge`"), "{tasks}\n{output}");
+        assert_eq!(conf_contents(&project), ["two", "one"], "{tasks}");
+    }
+}
+
+#[test]
+fn a_comparison_with_the_state_before_the_change_is_left_to_the_operator() {
+    let project = project();
+    let read = |name: &str| format!("{{slurp: {{src: '{{{{ root }}}}/conf'}}, register: {name}}}");
+    let judge = "{name: Judge, assert: {that: after.content != before.content}}";
+    let tasks = [&read("before"), &conf_task("{{ release }}"), &read("after"), judge];
+    write_playbook(&project, "serial: 1", &tasks);
+    for release in ["one", "two"] {
+        project.run(0, &format!("{APPLY} -e release={release}"));
+    }
+    assert!(project.run(2, UNDO).contains("cannot repeat `Judge`"));
+}
+
+#[test]
+fn a_variable_that_reads_no_check_keeps_the_check_repeatable() {
+    let project = after_two_releases(&[
+        "{stat: {path: '{{ marker }}'}, register: broken, retries: 1, vars: {marker: '{{ playbook_dir }}/broken'}}",
+        "{assert: {that: broken.stat.exists == wanted}, vars: {wanted: '{{ release == 0 }}'}}",
+        "{assert: {that: release is defined}}",
+    ]);
+    project.run(0, UNDO);
+    assert_eq!(conf_contents(&project), ["one"; 2]);
+}
+
+#[test]
 fn a_check_with_a_secret_is_not_stored() {
     let project = after_two_releases(&[&CHECKS[0].replace("retries", "no_log: true, retries")]);
     assert!(!project.state_contains("b64decode"));

@@ -65,6 +65,75 @@ fn a_retry_runs_only_the_dependents_that_a_failure_has_skipped() {
     }
 }
 
+/// Returns playbooks in which `COMPILE` is in an include or a later play. `before` and `after` are the tasks around it.
+fn distant_dependents(before: &str, after: &str) -> Vec<Project> {
+    let play = |name: &str, tasks: &str| {
+        format!("- {{name: {name}, hosts: all, gather_facts: false, tasks: [{tasks}]}}\n")
+    };
+    let include = "{include_tasks: outer.yaml}";
+    let playbooks = [
+        play("All", &format!("{WRITE}, {before}, {include}, {after}")),
+        play("All", &format!("{WRITE}, {before}, {{include_role: {{name: db}}}}, {after}")),
+        play("First", WRITE)
+            + &play("Second", before)
+            + &play("Third", &format!("{COMPILE}, {after}")),
+        play("Same", WRITE) + &play("Same", before) + &play("Same", &format!("{include}, {after}")),
+    ];
+    let to_project = |playbook: String| {
+        let project = project();
+        project.write("site.yaml", playbook);
+        project.write("outer.yaml", "- include_tasks: inner.yaml");
+        project.write("inner.yaml", format!("- {COMPILE}"));
+        let unconditional = COMPILE.replace(", when: table is changed", "");
+        project.write(
+            "roles/db/tasks/main.yaml",
+            format!("- {{block: [{unconditional}], when: table is changed}}"),
+        );
+        project
+    };
+    playbooks.into_iter().map(to_project).collect()
+}
+
+#[test]
+fn dependents_in_includes_and_later_plays_run_once_after_a_failure() {
+    let idle = "{debug: {}}";
+    for project in distant_dependents(GATE, idle).into_iter().chain(distant_dependents(idle, GATE))
+    {
+        apply(&project, 3, "release=one is_open=false");
+        for _ in 0..2 {
+            apply(&project, 0, "release=one");
+            assert_eq!(project.lines("a/log"), ["ran"], "{:?}", project.lines("site.yaml"));
+        }
+    }
+}
+
+#[test]
+fn dependents_in_includes_and_later_plays_run_once_after_an_undo() {
+    for project in distant_dependents(GATE, GATE) {
+        apply(&project, 0, "release=good");
+        apply(&project, 0, "release=bad");
+        project.run(2, UNDO);
+        for _ in 0..2 {
+            apply(&project, 0, "release=good");
+            let found = (project.lines("a/db").concat(), project.lines("a/log").len());
+            assert_eq!(found, ("good".into(), 3), "{:?}", project.lines("site.yaml"));
+        }
+        project.run(0, "drift -i hosts");
+    }
+}
+
+#[test]
+fn a_variable_that_an_include_or_a_later_play_registers_itself_is_another_one() {
+    let create = "{file: {path: '{{ root }}/data', state: directory}, register: table}";
+    let project = project();
+    project.write("own.yaml", format!("[{WRITE}, {COMPILE}]"));
+    let play = |tasks: String| format!("- {{hosts: all, gather_facts: false, tasks: [{tasks}]}}\n");
+    let first = play(format!("{create}, {GATE}, {{include_tasks: own.yaml}}"));
+    project.write("site.yaml", first + &play(format!("{WRITE}, {COMPILE}")));
+    apply(&project, 3, "release=one is_open=false");
+    apply(&project, 0, "release=one");
+}
+
 #[test]
 fn a_saved_plan_and_a_resume_run_them_too() {
     for commands in [

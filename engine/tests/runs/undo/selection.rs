@@ -168,18 +168,23 @@ fn another_controller_must_name_the_run() {
         "",
         &["{assert: {that: release != 'broken'}}", &conf_task("{{ release }}")],
     );
-    let ids = [apply(0, "one"), apply(0, "two"), apply(3, "broken")];
+    let ids = [apply(0, "one"), apply(0, "two"), apply(3, "broken"), apply(0, "two")];
     assert_eq!(super::run_ids(&project)[..2], ids[..2]);
     std::fs::remove_file(project.path(".state/engine/key")).unwrap();
     assert!(project.run(1, UNDO).contains("--run ID"));
 
     let undo = |code, id: &str| project.run(code, &format!("{UNDO} --run {id}"));
-    for unchanging in [&ids[2], "20990101T000000Z-0000"] {
+    for unchanging in &ids[2..] {
         assert!(undo(0, unchanging).contains("has changed nothing"));
     }
     assert!(undo(1, &ids[0]).contains("--to"));
     assert!(undo(1, &ids[1].replacen("20", "21", 1)).contains("did you mean"));
-    assert!(undo(1, "latest").contains("is not the ID"));
+    let other_suffix = format!("{}-00000000", ids[1].split('-').next().unwrap());
+    for mistyped in
+        ["latest", "20990101T000000Z-0000", &other_suffix, &ids[3].replacen("20", "21", 1)]
+    {
+        assert!(undo(1, mistyped).contains("is not the ID"), "{mistyped}");
+    }
     assert_eq!(conf_contents(&project), ["two"; 2]);
     undo(0, &ids[1]);
     assert_eq!(conf_contents(&project), ["one"; 2]);

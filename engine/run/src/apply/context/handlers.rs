@@ -1,7 +1,7 @@
 //! The handlers that a task notifies.
 
 use super::TaskContext;
-use crate::apply::run::batch::dependents::Dependents;
+use crate::apply::run::records::open_changes::Dependents;
 use crate::vars::HostScope;
 use language::diagnostic::Result;
 use language::locks::lock;
@@ -93,7 +93,7 @@ impl TaskContext<'_> {
     pub(crate) fn dependents(&self) -> Option<Arc<Dependents>> {
         let variable =
             self.task.register.as_ref().filter(|_| self.run.options.records_pending_handlers)?;
-        self.batch.dependents_of(self.run, self.host, self.task_info.id, variable)
+        self.batch.dependents_of(self.run, self.host, (self.task_info.id, self.task), variable)
     }
 
     pub(crate) fn to_pending(&self, handler: String, run: String) -> PendingHandler {

@@ -4,10 +4,10 @@ use super::http;
 use crate::apply::context::TaskContext;
 use crate::apply::context::keywords::condition_list;
 use crate::apply::run::connection_options::Target;
-use crate::apply::run::records::wave_checks::{FoundCheck, is_repeatable};
+use crate::apply::run::records::wave_checks::{FoundCheck, Observation, is_repeatable};
 use crate::apply::run::secret_arguments::has_secret_key;
-use crate::graph::dependents::words;
 use crate::vars::HostScope;
+use crate::vars::references::words;
 use host::ledger::EnvironmentValues;
 use host::ledger::undo::{CheckAction, CheckQuery, PlainValues, WaveCheck};
 use language::locks::lock;
@@ -56,16 +56,16 @@ pub(super) fn note_call(
     }
 }
 
-/// Notes an `assert`, if it judges the result of a check.
+/// Notes an `assert`, if a condition names the result of a check.
 pub(crate) fn note_assertion(ctx: &TaskContext<'_>, scope: &HostScope, conditions: &[Node]) {
-    if reads_check(ctx, conditions, true) {
+    if reads_result(ctx, conditions) {
         note(ctx, scope, Some(CheckAction::Assert(conditions.iter().map(source_of).collect())));
     }
 }
 
-/// Notes a `fail`, if its condition judges the result of a check.
+/// Notes a `fail`, if its condition names the result of a check.
 pub(crate) fn note_failure_condition(ctx: &TaskContext<'_>) {
-    if reads_check(ctx, &ctx.inherited.when, true) {
+    if reads_result(ctx, &ctx.inherited.when) {
         let action = CheckAction::FailIf(ctx.inherited.when.iter().map(source_of).collect());
         note(ctx, &ctx.scope, ctx.task.looped.is_none().then_some(action));
     }
@@ -78,21 +78,19 @@ pub(crate) fn note_pause(ctx: &TaskContext<'_>, seconds: Option<f64>) {
     }
 }
 
-/// Returns true if any of these nodes names the result of one of the wave's checks or, with
-/// `has_sources`, of any task that may become one.
-pub(crate) fn reads_check<'n>(
-    ctx: &TaskContext<'_>,
-    nodes: impl IntoIterator<Item = &'n Node>,
-    has_sources: bool,
-) -> bool {
+/// Returns the variables that hold the results of the wave's checks, or of tasks that may become one.
+fn result_names(ctx: &TaskContext<'_>) -> Vec<String> {
+    let observations = ctx.run.records.wave_checks.observations(ctx.host, ctx.batch.started);
+    let is_result = |it: &Observation| matches!(it, Observation::Check | Observation::Source);
+    observations.into_iter().filter(|(_, it)| is_result(it)).map(|(name, _)| name).collect()
+}
+
+fn reads_result(ctx: &TaskContext<'_>, conditions: &[Node]) -> bool {
     if !is_in_wave(ctx) {
         return false;
     }
-    let names =
-        ctx.run.records.wave_checks.registered_names(ctx.host, ctx.batch.started, has_sources);
-    nodes
-        .into_iter()
-        .any(|node| words(&source_of(node)).any(|word| names.iter().any(|it| it == word)))
+    let names = result_names(ctx);
+    conditions.iter().any(|it| words(&source_of(it)).any(|word| names.iter().any(|it| it == word)))
 }
 
 fn source_of(node: &Node) -> String {
@@ -157,8 +155,7 @@ fn variables_of(
     action: &CheckAction,
 ) -> Option<PlainValues> {
     let (templates, place) = (&ctx.run.templates, &ctx.task.place);
-    let mut results =
-        ctx.run.records.wave_checks.registered_names(ctx.host, ctx.batch.started, true);
+    let mut results = result_names(ctx);
     results.extend(ctx.task.register.clone());
     let (scope, mut variables) = (scope.template_scope(), PlainValues::new());
     let named: HashSet<&str> =

@@ -8,6 +8,7 @@
 use super::records::skipped::definition_digest;
 use crate::graph::check::has_template;
 use crate::graph::{Step, StepKind};
+use crate::vars::PlayInstance;
 use data_encoding::HEXLOWER;
 use language::yaml::Node;
 use sha2::{Digest, Sha256};
@@ -61,7 +62,8 @@ pub(crate) struct PlayOutline {
     /// For each included step, the digests of the includes that led to it.
     include_chains: HashMap<u32, Arc<[String]>>,
     /// The `Step::awaited_changes` of all steps.
-    pub(crate) awaited_changes: HashSet<String>,
+    awaited_changes: HashSet<String>,
+    has_includes: bool,
 }
 
 impl PlayOutline {
@@ -73,7 +75,13 @@ impl PlayOutline {
             keys,
             include_chains: HashMap::new(),
             awaited_changes: steps.iter().flat_map(|step| step.awaited_changes()).collect(),
+            has_includes: steps.iter().any(|step| step.is_include()),
         }
+    }
+
+    /// Returns false if no step can depend on a change in `variable`.
+    pub(crate) fn may_await_change(&self, variable: &str) -> bool {
+        self.has_includes || self.awaited_changes.contains(variable)
     }
 
     /// Removes the steps that `--start-at-task` skips.
@@ -131,6 +139,7 @@ impl PlayOutline {
 pub(crate) struct UpcomingPlay {
     pub(crate) name: String,
     pub(crate) hosts: Vec<String>,
+    pub(crate) instance: Arc<PlayInstance>,
     pub(crate) outline: PlayOutline,
 }
 

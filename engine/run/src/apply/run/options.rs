@@ -164,7 +164,7 @@ pub struct RunOptions {
     /// The saved plan being applied.
     pub saved_plan: Option<ReviewedPlan>,
     /// The ID that has been announced for the run, if any.
-    pub run_id: Option<super::records::ledger::RunId>,
+    pub run_id: Option<super::records::run_id::RunId>,
     /// The command that another controller would use to take over the run, if takeover is allowed.
     pub command_line: Option<CommandLine>,
     /// The ID of a run to take over from a controller that has died.

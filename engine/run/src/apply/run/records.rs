@@ -7,11 +7,13 @@ pub(crate) mod handler_owners;
 pub(crate) mod journal;
 mod keys;
 pub(crate) mod ledger;
+pub(crate) mod open_changes;
 mod partial_plays;
 pub(crate) mod queries;
 mod renames;
 mod revocations;
 pub(crate) mod routine;
+pub(crate) mod run_id;
 pub(crate) mod skipped;
 pub(crate) mod source;
 pub(crate) mod takeover;
@@ -23,10 +25,10 @@ pub(crate) mod wave_checks;
 use former_names::FormerNames;
 use host::ledger::PartSummary;
 use journal::Journal;
-use ledger::RunId;
 use ledger::RunStart;
 use partial_plays::PartialPlays;
 use queries::LedgerUsage;
+use run_id::RunId;
 use source::RunSource;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -41,6 +43,7 @@ pub(crate) struct RunRecords {
     pub(crate) journal: Journal,
     keys: keys::KeyCache,
     pub(crate) wave_checks: wave_checks::CheckLog,
+    pub(crate) open_changes: open_changes::OpenChanges,
     /// The handlers of earlier runs that this one has reported as still pending.
     pub(crate) reported_handlers: Mutex<std::collections::HashSet<protocol::wire::PendingHandler>>,
     /// The hosts on which a change has left no undo data.
@@ -74,6 +77,7 @@ impl RunRecords {
             journal: Journal::default(),
             keys: keys::KeyCache::default(),
             wave_checks: wave_checks::CheckLog::default(),
+            open_changes: Default::default(),
             reported_handlers: Mutex::default(),
             unrecorded_hosts: Default::default(),
             has_changed_password: false.into(),

@@ -9,11 +9,21 @@ use language::locks::lock;
 use protocol::wire::{Notification, PendingHandler};
 use std::sync::atomic::Ordering;
 
-pub(crate) const RENAME_HINT: &str =
+const RENAME_HINT: &str =
     "apply once under the old names of the play and the handler, or do its work yourself";
 
 impl Run {
-    pub(crate) fn report_stranded_handler(&self, handler: &Notification, reason: &str, hint: &str) {
+    /// Reports a pending handler that its play does not have, or dependents that must not run again.
+    pub(crate) fn report_missing_handler(&self, handler: &Notification) {
+        if self.records.open_changes.inherited(&handler.pending).is_none() {
+            return self.report_stranded_handler(handler, "it no longer exists", RENAME_HINT);
+        }
+        let reason = "an earlier run ended before the tasks with that condition, or was undone. Only a change of a file's content repeats them";
+        let hint = "if they are still needed, do their work yourself";
+        self.report_stranded_handler(handler, reason, hint);
+    }
+
+    fn report_stranded_handler(&self, handler: &Notification, reason: &str, hint: &str) {
         self.pruning.has_undecided.store(true, Ordering::Relaxed);
         lock(&self.records.reported_handlers).insert(handler.pending.clone());
         let PendingHandler { host, handler: name, .. } = &handler.pending;
@@ -40,12 +50,12 @@ impl Run {
                 && Box::pin(self.ownership_of(host, owner)).await == Ownership::Own
             {
                 let play = &handler.pending.play;
-                let reason = if plays.contains(play) {
-                    "it no longer exists".to_owned()
+                if plays.contains(play) {
+                    self.report_missing_handler(handler);
                 } else {
-                    format!("the host no longer has the play `{play}`")
-                };
-                self.report_stranded_handler(handler, &reason, RENAME_HINT);
+                    let reason = format!("the host no longer has the play `{play}`");
+                    self.report_stranded_handler(handler, &reason, RENAME_HINT);
+                }
             }
         }
     }

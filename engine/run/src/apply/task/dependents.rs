@@ -4,8 +4,8 @@
 use super::irreversible::is_unrepeatable;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::TaskOutcome;
-use crate::apply::run::batch::dependents::OpenChange;
 use crate::apply::run::records::handler_owners::Ownership;
+use crate::apply::run::records::open_changes::OpenChange;
 use crate::graph::Step;
 use language::diagnostic::Diagnostic;
 use plan::event::{Changed, Status};
@@ -16,7 +16,7 @@ use protocol::wire::{Notification, PendingHandler};
 
 /// Returns true if a task takes part in any dependency, and so needs `before_registering`.
 pub(super) fn is_involved(ctx: &TaskContext<'_>) -> bool {
-    ctx.dependents().is_some() || !ctx.batch.open_changes(ctx.host).is_empty()
+    ctx.dependents().is_some() || !ctx.run.records.open_changes.of_host(ctx.host).is_empty()
 }
 
 /// Handles a finished task, both as a dependent and as a task that others depend on.
@@ -26,18 +26,22 @@ pub(super) async fn before_registering(
     outcome: &mut TaskOutcome,
 ) {
     let (run, batch, host) = (ctx.run, ctx.batch, ctx.host);
+    let open_changes = &run.records.open_changes;
     let has_run = outcome.status != Status::Skipped;
     if has_run && run.mode.is_apply() && (step.is_include() || is_unrepeatable(ctx, outcome)) {
-        for name in batch.undoable_causes(host, step) {
-            run.records
-                .ledger_usage
-                .record_unrepeatable_handler(host, ctx.to_pending(name, String::new()));
+        let awaited = step.awaited_changes();
+        for OpenChange { dependents, is_undoable, .. } in open_changes.of_host(host) {
+            if is_undoable && awaited.contains(&dependents.variable) {
+                run.records
+                    .ledger_usage
+                    .record_unrepeatable_handler(host, dependents.to_pending(host));
+            }
         }
     }
     if outcome.is_failure() && !ctx.bool_keyword("ignore_errors").is_ok_and(|is_set| is_set) {
         return;
     }
-    batch.close_changes(run, host, step.id).await;
+    batch.close_changes(run, host, step, has_run).await;
     let Some(dependents) = ctx.dependents() else { return };
     let leftovers = own_leftovers(ctx, &dependents.name).await;
     if outcome.changed == Changed::No {
@@ -46,12 +50,12 @@ pub(super) async fn before_registering(
             return;
         }
         // An include may run the task several times, and any of them may have left the record.
-        let is_inherited =
-            !leftovers.is_empty() || batch.inherited_change(host, &dependents.name) == Some(true);
+        let record = dependents.to_pending(host);
+        let is_inherited = !leftovers.is_empty() || open_changes.inherited(&record) == Some(true);
         // After other changes, roles uninstall packages and import databases under such conditions.
         let may_repeat = has_run && controller_actions::traits(step.module()).writes_file_content;
         if !leftovers.is_empty() {
-            batch.record_inherited_change(host, &dependents.name, may_repeat);
+            open_changes.record_inherited(&record, may_repeat);
         }
         if !is_inherited || !may_repeat {
             return;
@@ -64,7 +68,8 @@ pub(super) async fn before_registering(
     }
     leftovers.iter().for_each(|leftover| run.remotes.take_over_handler(leftover));
     let is_undoable = !outcome.changes.iter().any(|change| change.action == Action::Run);
-    batch.open_change(host, OpenChange { dependents, is_undoable });
+    let change = OpenChange { dependents, is_undoable, awaits_end_of_play: false };
+    open_changes.edit(host, |changes| changes.push(change));
 }
 
 /// Returns what earlier runs of this project have left pending under a name.

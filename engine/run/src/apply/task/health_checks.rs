@@ -1,12 +1,9 @@
-//! Recognises the tasks that check a system's health, records them for an undo, and runs them again for
-//! a resumed run.
+//! Recognises the tasks that check a system's health, and runs them again for a resumed run.
 
 use crate::apply::context::TaskContext;
-use crate::apply::module::wave_checks;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
 use crate::apply::run::host_queue::{QueueSlot, QueueSnapshot};
-use crate::apply::run::records::wave_checks::{FoundCheck, NotedChecks, Phase};
 use crate::apply::run::replayed_checks::{
     Assignments, CallEffects, CheckKind, HostChecks, Impact, ReplayedTask,
 };
@@ -14,84 +11,13 @@ use crate::graph::Step;
 use contract::module::Effects;
 use futures::future::BoxFuture;
 use language::diagnostic::{Diagnostic, Result};
-use language::locks::lock;
 use language::yaml::{Data, Node};
 use plan::event::{Changed, Event, Status};
-use playbook::controller_actions;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
-/// In a rolling update, records a finished task as a check that an undo repeats or reports, or as a
-/// change that ends the earlier checks.
-pub(super) fn record_for_undo(
-    ctx: &TaskContext<'_>,
-    step: &Step,
-    outcome: &TaskOutcome,
-    elapsed: Duration,
-) {
-    if !wave_checks::is_in_wave(ctx) {
-        return;
-    }
-    let (log, module) = (&ctx.run.records.wave_checks, step.module());
-    if module == "fail" {
-        wave_checks::note_failure_condition(ctx);
-    }
-    let NotedChecks { mut found, has_call, has_http_write, has_certain_http_write } =
-        std::mem::take(&mut *lock(&ctx.wave_checks));
-    let calls = CallEffects {
-        has_http_write,
-        has_certain_http_write,
-        names_resource: true,
-        ..CallEffects::default()
-    };
-    let traits = controller_actions::traits(module);
-    let has_run = outcome.status != Status::Skipped;
-    let is_check = match module {
-        "assert" | "fail" | "pause" => !found.is_empty(),
-        // Later assertions would see the value that it has now.
-        "set_fact" => {
-            has_run
-                && wave_checks::reads_check(
-                    ctx,
-                    ctx.task.action.args.iter().map(|(_, node)| node),
-                    false,
-                )
-        }
-        _ if has_run && (traits.runs_command || module == "raw") && is_retried(ctx) => true,
-        _ if has_call && is_retried(ctx) && ctx.task.is_declared_unchanging() => true,
-        _ => has_call && query_kind(ctx, module, &calls).is_some(),
-    };
-    let unrepeatable = || FoundCheck::Unrepeatable(ctx.task_info.name.clone());
-    let is_query = !found.is_empty() || has_call && traits.runs_command;
-    // An undo registers one result, and a loop a list of them.
-    let is_single = ctx.task.looped.is_none();
-    let source = ctx.task.register.clone().filter(|_| is_query && !(is_check && is_single)).map(
-        |register| {
-            let check = found.last().filter(|_| is_single).cloned().unwrap_or_else(unrepeatable);
-            FoundCheck::Source { register, check: Box::new(check) }
-        },
-    );
-    if !is_check {
-        found.clear();
-        if outcome.changed == Changed::Yes && outcome.delegate.is_none() {
-            let is_service = traits.manages_service
-                || traits.controls_systemd_units
-                || traits.controls_workloads;
-            log.advance(
-                ctx.host,
-                ctx.batch.started,
-                if is_service { Phase::ServiceChanged } else { Phase::Changed },
-            );
-        }
-    } else if found.is_empty() {
-        found.push(unrepeatable());
-    }
-    found.extend(source);
-    log.add(ctx.host, ctx.batch.started, found, elapsed);
-}
-
-fn is_retried(ctx: &TaskContext<'_>) -> bool {
+pub(super) fn is_retried(ctx: &TaskContext<'_>) -> bool {
     ctx.task.until.is_some() || ctx.task.retries.is_some()
 }
 
@@ -100,7 +26,11 @@ fn is_false(keyword: Option<&Node>) -> bool {
 }
 
 /// Classifies a task that has called a module.
-fn query_kind(ctx: &TaskContext<'_>, module: &str, calls: &CallEffects) -> Option<CheckKind> {
+pub(super) fn query_kind(
+    ctx: &TaskContext<'_>,
+    module: &str,
+    calls: &CallEffects,
+) -> Option<CheckKind> {
     let CallEffects { has_http_write, names_resource, .. } = *calls;
     let (definition, traits) = (modules::registry::find(module), modules::registry::traits(module));
     if ctx.task.background.is_some() || definition.is_some_and(|module| module.tells_facts) {

@@ -16,7 +16,7 @@ impl TaskContext<'_> {
         let inherited =
             || self.run.records.routine.inherited_trigger(self.host, &self.task_info.path);
         self.task_info.handler
-            || !awaited_changes(self.task, self.inherited).is_empty()
+            || !awaited_changes(Some(self.task), &self.inherited.when).is_empty()
             || inherited() == Trigger::Change
     }
 

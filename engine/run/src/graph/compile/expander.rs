@@ -39,8 +39,9 @@ impl<'a> PlayExpander<'a> {
     /// Records the selected steps on whose change an unselected task depends.
     fn note_left_out_dependent(&mut self, task: &Task, context: &Context) {
         let is_usual = !context.tags.iter().any(|tag| tag == "never");
-        for variable in
-            crate::graph::dependents::awaited_changes(task, context).iter().filter(|_| is_usual)
+        for variable in crate::graph::dependents::awaited_changes(Some(task), &context.when)
+            .iter()
+            .filter(|_| is_usual)
         {
             let start = self.left_out_registers.get(variable).copied().unwrap_or(0);
             let registers = |step: &&Arc<Step>| {

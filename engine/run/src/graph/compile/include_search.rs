@@ -1,12 +1,14 @@
 //! Looks into dynamic includes before they run, without evaluating anything for a host.
 
-use super::find_task_file;
-use crate::graph::Context;
+use super::{Compiler, find_task_file};
+use crate::graph::dependents::awaited_changes;
+use crate::graph::{Context, Step};
 use crate::vars::PlayInstance;
+use language::locks::lock;
 use language::yaml::Node;
 use playbook::walk::{self, Inclusion, argument};
 use playbook::{Item, Loader, Task, short_name};
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -18,11 +20,37 @@ pub(crate) struct IncludeSearch<'a> {
     /// The `tags` keywords.
     pub(crate) tags: Vec<Node>,
     pub(crate) tasks: Vec<Arc<Task>>,
+    /// The variables from outside whose `changed` decides whether a task runs.
+    awaited_changes: HashSet<String>,
+    /// The variables that the tasks register themselves.
+    registered: HashSet<String>,
     pub(crate) has_roles: bool,
     /// True if a task may do something that no undo log covers.
     pub(super) has_unrecorded_task: bool,
     /// False if an include depends on a variable, or a file could not be read.
     pub(crate) is_complete: bool,
+}
+
+/// The `IncludeSearch::awaited_changes` of each include, by its file, line and column.
+pub(super) type AwaitedByIncludes = HashMap<(PathBuf, u32, u32), HashSet<String>>;
+
+impl Compiler {
+    /// Returns true if a step includes a task that runs only if `variable` is changed.
+    pub(crate) fn includes_dependent(
+        &self,
+        step: &Step,
+        play: &PlayInstance,
+        variable: &str,
+    ) -> bool {
+        let Some(task) = step.task().filter(|_| step.is_include()) else { return false };
+        let search = || {
+            let mut search = IncludeSearch::new(&self.loader);
+            search.search_task(task, &step.context, play);
+            search.awaited_changes
+        };
+        let key = (task.path.clone(), task.place.line, task.place.column);
+        lock(&self.awaited_by_includes).entry(key).or_insert_with(search).contains(variable)
+    }
 }
 
 impl<'a> IncludeSearch<'a> {
@@ -32,6 +60,8 @@ impl<'a> IncludeSearch<'a> {
             visited: HashSet::new(),
             tags: Vec::new(),
             tasks: Vec::new(),
+            awaited_changes: HashSet::new(),
+            registered: HashSet::new(),
             has_roles: false,
             has_unrecorded_task: false,
             is_complete: true,
@@ -45,14 +75,22 @@ impl<'a> IncludeSearch<'a> {
                     self.tags.extend(task.keywords.tags.iter().cloned());
                     self.tasks.push(task.clone());
                     self.has_unrecorded_task |= super::unrecorded_tasks::is_unrecorded(task);
+                    self.add_awaited_changes(Some(task), &task.keywords.when);
+                    self.registered.extend(task.register.clone());
                     self.search_task(task, context, play);
                 }
                 Item::Block(block) => {
                     self.has_unrecorded_task |= super::unrecorded_tasks::delegates(&block.keywords);
                     self.tags.extend(block.keywords.tags.iter().cloned());
+                    self.add_awaited_changes(None, &block.keywords.when);
                 }
             }
         }
+    }
+
+    fn add_awaited_changes(&mut self, task: Option<&Task>, when: &[Node]) {
+        let variables = awaited_changes(task, when).into_iter();
+        self.awaited_changes.extend(variables.filter(|name| !self.registered.contains(name)));
     }
 
     /// Searches what a task includes or imports, if anything.

@@ -4,6 +4,7 @@
 use super::histories::HostHistory;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
+use crate::apply::run::records::run_id;
 use crate::apply::run::records::undo::UndoTarget;
 use host::ledger::number_from_time;
 use indexmap::IndexMap;
@@ -402,28 +403,17 @@ fn find_named_apply(
     let refuse = |summary: String, hint: String| {
         Err(vec![Diagnostic::input(summary).note("nothing was changed").hint(hint)])
     };
-    let Some((time, suffix)) = split_run_id(id) else {
-        return refuse(
-            format!("`{id}` is not the ID of a run"),
-            "pass what `engine apply` prints first, such as 20270301T093000Z-1f2e".into(),
-        );
-    };
-    let Some(&position) = find_runs(runs, id).first() else {
-        // A run that never reached a host has left no record, so only a near miss reveals a typo.
-        let is_similar = |known: &&&str| {
-            split_run_id(known).is_some_and(|(other_time, other_suffix)| {
-                other_suffix == suffix
-                    || other_time == time
-                        && other_suffix.chars().zip(suffix.chars()).filter(|(a, b)| a != b).count()
-                            == 1
-            })
-        };
-        return runs.keys().rfind(is_similar).map_or(Ok(None), |known| {
-            refuse(
-                format!("these hosts have no record of the run {id}"),
-                format!("did you mean {known}?"),
-            )
-        });
+    let is_named =
+        |(known, run): (&&str, &MergedRun<'_>)| *known == id || run.resumed_by.contains(&id);
+    let Some(position) = runs.iter().position(is_named) else {
+        // A run that has changed nothing, or has reached no host, has left no record.
+        if run_id::is_intact(id) {
+            return Ok(None);
+        }
+        let error = Diagnostic::input(format!("`{id}` is not the ID of a run"))
+            .note("nothing was changed")
+            .suggest_similar(id, runs.keys().copied());
+        return Err(vec![error.hint("pass the whole ID that `engine apply` prints first")]);
     };
     let is_changing_apply = |run: &MergedRun<'_>| !run.is_undo && run.is_significant;
     let to_hint = || "to return to the state after a run, pass that run to `--to`".to_owned();
@@ -439,18 +429,6 @@ fn find_named_apply(
         }
         None => Ok(Some(position)),
     }
-}
-
-/// Returns the time and the suffix of a well-formed ID.
-fn split_run_id(id: &str) -> Option<(&str, &str)> {
-    const SHAPE: &str = "00000000T000000Z-ffff";
-    let fits = |(found, wanted): (u8, u8)| match wanted {
-        b'0' => found.is_ascii_digit(),
-        b'f' => found.is_ascii_hexdigit(),
-        _ => found == wanted,
-    };
-    id.split_once('-')
-        .filter(|_| id.len() == SHAPE.len() && id.bytes().zip(SHAPE.bytes()).all(fits))
 }
 
 /// Fails if an earlier run was resumed on the same hosts after the run at position `last`. That is

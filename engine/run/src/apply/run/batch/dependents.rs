@@ -1,159 +1,190 @@
-//! Tracks the changes whose dependent tasks have not all run yet.
+//! Finds the tasks that depend on a change, and closes the change once they have all run.
 
 use super::Batch;
 use crate::apply::run::Run;
+use crate::apply::run::notifiers::OutlineStep;
+use crate::apply::run::records::open_changes::{Dependents, OpenChange};
 use crate::graph::Step;
+use crate::vars::PlayInstance;
 use language::locks::lock;
-use std::collections::{HashMap, HashSet};
+use playbook::Task;
+use std::collections::HashMap;
 use std::sync::Arc;
 
-/// The tasks that run if one task's registered result is changed.
-#[derive(Debug)]
-pub(crate) struct Dependents {
-    /// The name under which a host records them as a pending handler.
-    pub(crate) name: String,
-    pub(crate) variable: String,
-    /// The ID of the last one; `None` if they are only complete at the end of the play.
-    last_step: Option<u32>,
-    /// True if tags leave some of them out, so that this run cannot complete them.
-    pub(crate) are_partly_selected: bool,
+/// What some steps do first with a registered variable.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FirstUse {
+    /// One of them runs only if it is changed.
+    Awaited,
+    /// One of them registers it again.
+    Replaced,
+    None,
 }
 
-/// A change for which a host has recorded its dependents as pending.
-pub(crate) struct OpenChange {
-    pub(crate) dependents: Arc<Dependents>,
-    /// False for a command, which an undo does not revert.
-    pub(crate) is_undoable: bool,
-}
-
+/// The results of the searches that are the same for all hosts of a batch.
 #[derive(Default)]
 pub(crate) struct DependentTasks {
-    /// By the ID of the registering step.
-    by_step: HashMap<u32, Option<Arc<Dependents>>>,
-    /// The result of `Step::awaited_changes`, by the step's ID.
-    awaited: HashMap<u32, Vec<String>>,
-    /// By host.
-    open: HashMap<String, Vec<OpenChange>>,
-    /// The hosts and names that an earlier run has left pending, and whose task has been reached. The
-    /// value is true if its result counts as changed.
-    inherited: HashMap<(String, String), bool>,
+    /// The use in the rest of the play, by the ID of the registering step.
+    by_step: HashMap<u32, FirstUse>,
+    /// By variable, the later plays that use it.
+    later_plays: HashMap<String, Vec<(Arc<PlayInstance>, FirstUse)>>,
+}
+
+fn registers(step: &Step, variable: &String) -> bool {
+    step.task().is_some_and(|task| task.register.as_ref() == Some(variable))
+}
+
+fn depends(run: &Run, step: &Step, play: &PlayInstance, variable: &String) -> bool {
+    step.awaited_changes().contains(variable)
+        || run.compiler.includes_dependent(step, play, variable)
+}
+
+fn first_use(
+    run: &Run,
+    steps: &[&OutlineStep],
+    play: &PlayInstance,
+    variable: &String,
+) -> FirstUse {
+    let found = steps.iter().find_map(|OutlineStep { step, .. }| {
+        if depends(run, step, play, variable) {
+            return Some(FirstUse::Awaited);
+        }
+        registers(step, variable).then_some(FirstUse::Replaced)
+    });
+    found.unwrap_or(FirstUse::None)
 }
 
 impl Batch {
-    /// Returns the tasks that depend on a change by the step that registers `variable`, if any.
+    /// Returns the tasks that depend on a change by a task that registers `variable`, if any.
     pub(crate) fn dependents_of(
         &self,
         run: &Run,
         host: &str,
-        step_id: u32,
+        (step_id, task): (u32, &Task),
         variable: &String,
     ) -> Option<Arc<Dependents>> {
-        let mut state = lock(&self.dependent_tasks);
-        if let Some(known) = state.by_step.get(&step_id) {
-            return known.clone();
+        let known = lock(&self.dependent_tasks).by_step.get(&step_id).copied();
+        let in_play = known.unwrap_or_else(|| {
+            // The outline has no handlers, and the results of handlers are not tracked.
+            let found = self.use_after(run, host, step_id, variable).unwrap_or(FirstUse::Replaced);
+            *lock(&self.dependent_tasks).by_step.entry(step_id).or_insert(found)
+        });
+        let are_partly_selected = lock(&run.compiler.awaited_by_left_out).contains(&step_id);
+        if !are_partly_selected && !self.is_awaited(run, host, in_play, variable) {
+            return None;
         }
-        let found =
-            self.find_dependents(run, host, step_id, variable, &mut state.awaited).map(Arc::new);
-        state.by_step.insert(step_id, found.clone());
-        found
+        // A rendered name may have a value that differs after a revert.
+        let label =
+            task.name.as_ref().and_then(|name| name.as_str()).unwrap_or(&task.action.module);
+        Some(Arc::new(Dependents {
+            name: format!("when {variable} is changed ({label})"),
+            play: self.instance.name.clone(),
+            variable: variable.clone(),
+            are_partly_selected,
+        }))
     }
 
-    fn find_dependents(
+    /// Returns what the play's tasks and handlers do with a variable after a step, or `None` if that
+    /// step is not in the outline.
+    fn use_after(
         &self,
         run: &Run,
         host: &str,
         step_id: u32,
         variable: &String,
-        awaited: &mut HashMap<u32, Vec<String>>,
-    ) -> Option<Dependents> {
-        let outline = lock(&self.outline);
-
-        let mut depends = |step: &Step| {
-            awaited.entry(step.id).or_insert_with(|| step.awaited_changes()).contains(variable)
+    ) -> Option<FirstUse> {
+        let in_tasks = {
+            let outline = lock(&self.outline);
+            let steps = outline.steps_of(host);
+            let rest = &steps[steps.iter().position(|entry| entry.step.id == step_id)? + 1..];
+            if outline.may_await_change(variable) {
+                first_use(run, rest, &self.instance, variable)
+            } else if rest.iter().any(|entry| registers(&entry.step, variable)) {
+                FirstUse::Replaced
+            } else {
+                FirstUse::None
+            }
         };
-        let has_dependent_handler = lock(&self.handlers).all().any(|step| depends(step));
-        let are_partly_selected = lock(&run.compiler.awaited_by_left_out).contains(&step_id);
-        if !are_partly_selected
-            && !has_dependent_handler
-            && !outline.awaited_changes.contains(variable)
-        {
-            return None;
+        let is_awaited_by_handler = in_tasks == FirstUse::None
+            && lock(&self.handlers).all().any(|step| depends(run, step, &self.instance, variable));
+        Some(if is_awaited_by_handler { FirstUse::Awaited } else { in_tasks })
+    }
+
+    /// Returns true if a dependent follows in this play, as `in_play` says, or in a later one.
+    fn is_awaited(&self, run: &Run, host: &str, in_play: FirstUse, variable: &String) -> bool {
+        if in_play != FirstUse::None {
+            return in_play == FirstUse::Awaited;
         }
-        let mut steps = outline.steps_of(host).into_iter().map(|entry| &entry.step);
-        let task = steps.find(|step| step.id == step_id)?.task()?;
-        let (mut last, mut is_replaced) = (None, false);
-        for step in steps {
-            if depends(step) {
-                // The tasks of an include follow it.
-                last = Some((!step.is_include()).then_some(step.id));
-            }
-            is_replaced = step.task().is_some_and(|it| it.register.as_ref() == Some(variable));
-            if is_replaced {
-                break;
-            }
+        if !lock(&self.dependent_tasks).later_plays.contains_key(variable) {
+            let uses = uses_in_later_plays(run, variable);
+            lock(&self.dependent_tasks).later_plays.insert(variable.clone(), uses);
         }
-        if are_partly_selected || !is_replaced && has_dependent_handler {
-            last = Some(None);
-        }
-        // A rendered name may have a value that differs after a revert.
-        let label =
-            task.name.as_ref().and_then(|name| name.as_str()).unwrap_or(&task.action.module);
-        let name = format!("when {variable} is changed ({label})");
-        last.map(|last_step| Dependents {
-            name,
-            variable: variable.clone(),
-            last_step,
-            are_partly_selected,
-        })
-    }
-
-    pub(crate) fn open_change(&self, host: &str, change: OpenChange) {
-        lock(&self.dependent_tasks).open.entry(host.to_owned()).or_default().push(change);
-    }
-
-    /// Returns the names under which a host has dependents pending.
-    pub(crate) fn open_changes(&self, host: &str) -> Vec<String> {
-        self.select_open_changes(host, |_| true)
-    }
-
-    /// Like `open_changes`, for those that stay open after a successful play.
-    pub(crate) fn partly_selected_changes(&self, host: &str) -> Vec<String> {
-        self.select_open_changes(host, |it| it.dependents.are_partly_selected)
-    }
-
-    /// Like `open_changes`, for those that a step depends on, and that an undo would revert.
-    pub(crate) fn undoable_causes(&self, host: &str, step: &Step) -> Vec<String> {
-        let awaited: HashSet<String> = step.awaited_changes().into_iter().collect();
-        self.select_open_changes(host, |it| {
-            it.is_undoable && awaited.contains(&it.dependents.variable)
-        })
-    }
-
-    fn select_open_changes(&self, host: &str, select: impl Fn(&OpenChange) -> bool) -> Vec<String> {
         let state = lock(&self.dependent_tasks);
-        let selected = state.open.get(host).into_iter().flatten().filter(|it| select(it));
-        selected.map(|change| change.dependents.name.clone()).collect()
+        let mut plays = state.later_plays.get(variable).into_iter().flatten();
+        let first = plays.find(|(play, _)| play.batch.iter().any(|member| member == host));
+        first.is_some_and(|(_, found)| *found == FirstUse::Awaited)
     }
 
-    /// Clears the changes for which this step is the last dependent.
-    pub(crate) async fn close_changes(&self, run: &Run, host: &str, step_id: u32) {
-        let is_complete = |change: &OpenChange| change.dependents.last_step == Some(step_id);
-        let names = self.select_open_changes(host, is_complete);
-        if let Some(open) = lock(&self.dependent_tasks).open.get_mut(host) {
-            open.retain(|change| !is_complete(change));
+    /// Closes the changes for which a finished step is the last dependent.
+    pub(crate) async fn close_changes(&self, run: &Run, host: &str, step: &Step, has_run: bool) {
+        if step.is_include() && has_run {
+            // Its tasks follow, and are not in the outline yet.
+            let awaited = step.awaited_changes();
+            return run.records.open_changes.edit(host, |changes| {
+                for change in changes {
+                    change.awaits_end_of_play |= awaited.contains(&change.dependents.variable);
+                }
+            });
         }
-        if run.mode.is_apply() && !names.is_empty() {
-            let (play, resumed) = (&self.instance.name, run.resumed_run());
-            run.remotes.mark_own_handlers_run(host, play, &names, resumed).await;
+        let is_complete = |change: &OpenChange| {
+            let variable = &change.dependents.variable;
+            if change.awaits_end_of_play || !depends(run, step, &self.instance, variable) {
+                return false;
+            }
+            registers(step, variable)
+                || self
+                    .use_after(run, host, step.id, variable)
+                    .is_some_and(|in_play| !self.is_awaited(run, host, in_play, variable))
+        };
+        for dependents in run.records.open_changes.close(host, is_complete) {
+            let (play, names) = (&dependents.play, std::slice::from_ref(&dependents.name));
+            if run.mode.is_apply() {
+                run.remotes.mark_own_handlers_run(host, play, names, run.resumed_run()).await;
+            }
         }
     }
 
-    pub(crate) fn record_inherited_change(&self, host: &str, name: &str, is_repeated: bool) {
-        lock(&self.dependent_tasks).inherited.insert((host.into(), name.into()), is_repeated);
+    /// Closes the changes that no later play depends on, for a host that has finished this one.
+    pub(super) async fn close_changes_of_play(&self, run: &Run, host: &str) {
+        let is_complete = |change: &OpenChange| {
+            !self.is_awaited(run, host, FirstUse::None, &change.dependents.variable)
+        };
+        for dependents in run.records.open_changes.close(host, is_complete) {
+            let (play, names) = (&dependents.play, std::slice::from_ref(&dependents.name));
+            if run.mode.is_apply() {
+                run.remotes.cancel_notifications(host, play, names).await;
+            }
+        }
+        run.records.open_changes.edit(host, |changes| {
+            changes.iter_mut().for_each(|change| change.awaits_end_of_play = false);
+        });
     }
+}
 
-    /// Returns what `record_inherited_change` has recorded.
-    pub(crate) fn inherited_change(&self, host: &str, name: &str) -> Option<bool> {
-        lock(&self.dependent_tasks).inherited.get(&(host.into(), name.into())).copied()
+/// Returns the later plays that use a variable, or none if no task of theirs depends on it.
+fn uses_in_later_plays(run: &Run, variable: &String) -> Vec<(Arc<PlayInstance>, FirstUse)> {
+    let plays = lock(&run.upcoming_plays);
+    if !plays.iter().any(|play| play.outline.may_await_change(variable)) {
+        return Vec::new();
     }
+    let mut uses = Vec::new();
+    for play in plays.iter() {
+        // No include of such a play has run, so all hosts have the same steps.
+        let Some(host) = play.hosts.first() else { continue };
+        let found = first_use(run, &play.outline.steps_of(host), &play.instance, variable);
+        uses.extend((found != FirstUse::None).then(|| (play.instance.clone(), found)));
+    }
+    let last_dependent = uses.iter().rposition(|(_, found)| *found == FirstUse::Awaited);
+    uses.truncate(last_dependent.map_or(0, |last| last + 1));
+    uses
 }

@@ -82,17 +82,15 @@ impl Batch {
         host: &str,
         is_play_finished: bool,
     ) {
+        // A failed host may not have reached all the steps that notified them.
+        let has_failed = run.progress.exit_reason(host).is_some_and(|exit| exit != HostExit::Ended);
+        if is_play_finished && !has_failed && !run.is_stopped() {
+            self.close_changes_of_play(run, host).await;
+        }
         if run.mode.is_apply() && run.options.records_pending_handlers {
-            // A failed host may not have reached all the steps that notified them.
-            let has_failed =
-                run.progress.exit_reason(host).is_some_and(|exit| exit != HostExit::Ended);
             let resumed = run.resumed_run().filter(|_| is_play_finished && !has_failed);
             let mut remaining = run.progress.pending_notifications(host);
-            if !is_play_finished || has_failed || run.is_stopped() {
-                remaining.extend(self.open_changes(host));
-            } else {
-                remaining.extend(self.partly_selected_changes(host));
-            }
+            remaining.extend(run.records.open_changes.names(host));
             run.remotes
                 .clear_finished_handlers(host, &self.instance.name, &remaining, resumed)
                 .await;

@@ -6,7 +6,6 @@ use crate::apply::run::Run;
 use crate::apply::run::notifiers::OutlineStep;
 use crate::apply::run::records::handler_owners::Ownership;
 use crate::apply::run::selection::targeted_resources;
-use crate::apply::run::stranded_handlers::RENAME_HINT;
 use crate::apply::run::uncleared_handlers::discard_hint;
 use crate::graph::{Step, StepKind};
 use language::diagnostic::Diagnostic;
@@ -165,17 +164,7 @@ impl Batch {
                 lock(&run.records.reported_handlers).insert(pending.clone());
                 run.warn(warning(&format!("stays pending: {reason}")).hint(hint));
             }
-            Decision::Missing if self.inherited_change(host, name).is_some() => {
-                let reason = "an earlier run ended before the tasks with that condition, or was undone. Only a change of a file's content repeats them";
-                run.report_stranded_handler(
-                    &leftover,
-                    reason,
-                    "if they are still needed, do their work yourself",
-                );
-            }
-            Decision::Missing => {
-                run.report_stranded_handler(&leftover, "it no longer exists", RENAME_HINT)
-            }
+            Decision::Missing => run.report_missing_handler(&leftover),
             Decision::Notify => {
                 run.remotes.take_over_handler(&pending);
                 if run.resumed_run() != Some(pending.run.as_str()) {

@@ -1,5 +1,6 @@
 //! The ledger, in which hosts record the tasks that declare resources and the outcome of each run.
 
+use super::run_id::{RunId, run_id_prefix};
 use crate::apply::run::options::ReviewedPlan;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{Run, emit_warning};
@@ -16,7 +17,6 @@ use remote::LockingRun;
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 /// Returns a task ID that is stable across runs and controllers. It is derived from the host, the
@@ -28,41 +28,12 @@ pub(crate) fn stable_task_id(host: &str, name: &str, is_named: bool, location: &
     HEXLOWER.encode(&Sha256::digest([host, name, &file, line].join("\n"))[..4])
 }
 
-/// Returns the timestamp prefix of the ID of a run that started at this time.
-fn run_id_prefix(started_at: &str) -> String {
-    started_at.replace([':', '-'], "")
-}
-
 /// A run's ID and start time.
 pub(crate) struct RunStart {
     id: String,
     began: String,
     instant: Instant,
     microseconds: u64,
-}
-
-/// The ID of a run that is about to start, with the time from which it is made.
-#[derive(Debug, Clone)]
-pub struct RunId {
-    id: String,
-    began: String,
-}
-
-impl RunId {
-    /// Creates a new ID.
-    pub fn generate() -> RunId {
-        let began = plan::document::now();
-        // An apply and its undo may start in the same process and second.
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let offset = COUNT.fetch_add(1, Ordering::Relaxed).wrapping_mul(0x1001);
-        let digits = std::process::id().wrapping_add(offset) & 0xffff;
-        RunId { id: format!("{}-{digits:04x}", run_id_prefix(&began)), began }
-    }
-
-    /// Returns the ID as users see it.
-    pub fn as_str(&self) -> &str {
-        &self.id
-    }
 }
 
 impl RunStart {

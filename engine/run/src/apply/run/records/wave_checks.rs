@@ -1,7 +1,7 @@
 //! Collects the health checks of a rolling update's waves, so that an undo can repeat them.
 
 use crate::apply::run::secret_arguments::has_secret_key;
-use crate::graph::dependents::words;
+use crate::vars::references::words;
 use host::ledger::undo::{CheckAction, CheckQuery, WaveCheck, WaveChecks};
 use indexmap::IndexSet;
 use language::locks::lock;
@@ -63,12 +63,29 @@ pub(crate) enum Phase {
     ServiceChanged,
 }
 
+/// What an undo has of a variable in which a wave keeps what it has observed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Observation {
+    /// The result of a check, which the undo gets again.
+    Check,
+    /// The result of a task that is a check only if an assertion reads it.
+    Source,
+    /// A value that the undo cannot compute again, such as a fact.
+    Derived,
+    /// An observation from before the wave's change, such as the height that a chain must exceed.
+    Outdated,
+}
+
+/// By the variable's name.
+pub(crate) type Observations = HashMap<String, Observation>;
+
 #[derive(Default)]
 struct HostChecks {
     /// The start of the current batch.
     batch: u64,
     phase: Phase,
     current: Vec<FoundCheck>,
+    observations: Observations,
     of_earlier_batches: Vec<FoundCheck>,
     unrepeatable_time: Duration,
 }
@@ -84,6 +101,7 @@ impl CheckLog {
         if std::mem::replace(&mut checks.batch, batch) != batch {
             checks.of_earlier_batches.append(&mut checks.current);
             checks.phase = Phase::Unchanged;
+            checks.observations.clear();
         }
         work(checks)
     }
@@ -103,26 +121,35 @@ impl CheckLog {
             if phase > checks.phase {
                 checks.phase = phase;
                 checks.current.clear();
+                checks.observations.values_mut().for_each(|it| *it = Observation::Outdated);
             }
         });
     }
 
-    /// Returns the variables that hold the results of the wave's checks, and possibly those of its sources.
-    pub(crate) fn registered_names(
+    /// Returns true if the wave has changed the host.
+    pub(crate) fn has_changed(&self, host: &str, batch: u64) -> bool {
+        self.with_host(host, batch, |checks| checks.phase > Phase::Unchanged)
+    }
+
+    /// Records what variables hold now. `None` is for a value that is no observation.
+    pub(crate) fn assign(
         &self,
         host: &str,
         batch: u64,
-        has_sources: bool,
-    ) -> Vec<String> {
-        let name = |found: &FoundCheck| match found {
-            FoundCheck::Repeatable(check) => match &check.action {
-                CheckAction::Query(query) => query.register.clone(),
-                _ => None,
-            },
-            FoundCheck::Source { register, .. } => has_sources.then(|| register.clone()),
-            FoundCheck::Unrepeatable(_) => None,
-        };
-        self.with_host(host, batch, |checks| checks.current.iter().filter_map(name).collect())
+        variables: Vec<(String, Option<Observation>)>,
+    ) {
+        self.with_host(host, batch, |checks| {
+            for (name, observation) in variables {
+                match observation {
+                    Some(observation) => checks.observations.insert(name, observation),
+                    None => checks.observations.remove(&name),
+                };
+            }
+        });
+    }
+
+    pub(crate) fn observations(&self, host: &str, batch: u64) -> Observations {
+        self.with_host(host, batch, |checks| checks.observations.clone())
     }
 
     /// Makes an undo store the checks of the state that it restores.
