@@ -48,13 +48,11 @@ pub fn binary_path(name: &str) -> PathBuf {
     path
 }
 
+/// Tools are beside `engine`, and Cargo puts test programs somewhere below it.
 fn profile_dir() -> PathBuf {
-    let mut path = std::env::current_exe().expect("the path of this program");
-    path.pop();
-    if path.ends_with("deps") {
-        path.pop();
-    }
-    path
+    let program = std::env::current_exe().expect("the path of this program");
+    let directory = program.ancestors().find(|directory| directory.join("engine").is_file());
+    directory.unwrap_or(&program).to_owned()
 }
 
 /// Returns the full and core agent binaries next to `engine`. Empty if `engine` embeds them.
