@@ -1,7 +1,7 @@
 //! Starts a machine's QEMU process, and waits until the machine accepts a login.
 
 use crate::accelerator::{Accelerator, emulation_warning};
-use crate::console::Console;
+use crate::console::{Console, panic_error, with_console_end};
 use crate::error::{io_error, log_tail};
 use crate::progress::Progress;
 use crate::qemu::{CONSOLE_LOG, Qemu};
@@ -19,7 +19,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 const ACCELERATED_BOOT_TIMEOUT: Duration = Duration::from_secs(300);
 const EMULATED_BOOT_TIMEOUT: Duration = Duration::from_secs(1200);
 const EMULATION_HINT: &str = "to use emulation, set `ENGINE_ACCELERATOR=tcg`";
-const CONSOLE_LINES: usize = 25;
 const SLOW_CONNECT_TIMEOUT: &str = "ConnectTimeout=15";
 const CLOUD_INIT_WAIT: &str = "sudo -n cloud-init status --wait --long";
 const CLOUD_INIT_LINES: usize = 15;
@@ -127,7 +126,7 @@ pub(crate) fn wait_for_login(
         interrupt::check()?;
         if let Some(reason) = console.fatal_panic()? {
             any_panicked.store(true, Ordering::Relaxed);
-            break failure("had a kernel panic").note(reason);
+            break panic_error(instance, reason);
         }
         if any_panicked.load(Ordering::Relaxed) {
             return Ok(Boot::Abandoned);
@@ -164,11 +163,7 @@ pub(crate) fn wait_for_login(
         }
         std::thread::sleep(RETRY_DELAY);
     };
-    let path = instance.directory.join(CONSOLE_LOG);
-    let console = log(CONSOLE_LOG, CONSOLE_LINES);
-    Err(Box::new(
-        failure.note(format!("the end of its console log, {}:\n{console}", path.display())),
-    ))
+    Err(Box::new(with_console_end(failure, instance)))
 }
 
 /// Logs in once to run `remote_command`, and returns the exit code of `ssh`. Kills `ssh` and returns

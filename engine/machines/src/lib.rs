@@ -1,8 +1,9 @@
 //! Local QEMU virtual machines that an inventory declares.
 //!
 //! A [`Cluster`] is the declaration, a [`Store`] holds the machines that exist, and a [`Plan`] lists
-//! the differences. Only [`Plan::apply`] and [`stop`] change anything. QEMU is controlled through
-//! its monitor socket; the only processes that receive signals are this process's own children.
+//! the differences. Only [`Plan::apply`], [`stop`] and a [`PanicWatch`] change anything. QEMU is
+//! controlled through its monitor socket; the only processes that receive signals are this
+//! process's own children.
 
 // All output must go through `terminal::output`, which escapes control characters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
@@ -36,6 +37,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 
+pub use console::PanicWatch;
 pub use declaration::{Cluster, Machine};
 pub use interrupt::Interrupts;
 pub use lifecycle::{Outcome, StopMode, stop};

@@ -256,6 +256,10 @@ impl Remotes {
             host.disconnect().await;
         }
     }
+    /// Returns true if a connection to this host is open, or has been tried.
+    pub fn has_contacted(&self, host: &str) -> bool {
+        !self.hosts().named(host).is_empty()
+    }
     /// Returns the connection timings recorded so far.
     pub fn timings(&self) -> Vec<Timing> {
         self.shared.timings.all()

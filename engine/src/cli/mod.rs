@@ -262,7 +262,7 @@ pub fn main() -> ExitCode {
             }
         }
     };
-    let code = match outcome {
+    let code = match setup::guest_panics::add_to(outcome) {
         Ok(code) => code,
         Err(errors) => {
             print_errors(&errors);

@@ -22,8 +22,13 @@ const PANIC: &str = "Kernel panic - not syncing: No working init found.\r\n\
 
 /// Returns a disk that prints `text` on the first serial port and halts.
 fn boot_disk(text: &str) -> Vec<u8> {
+    boot_disk_starting_with(&[], text)
+}
+
+/// Like `boot_disk`, for a guest that first runs this machine code.
+fn boot_disk_starting_with(code: &[u8], text: &str) -> Vec<u8> {
     // mov dx, 0x3f8
-    let mut disk = vec![0xba, 0xf8, 0x03];
+    let mut disk = [code, &[0xba, 0xf8, 0x03]].concat();
     // mov al, BYTE; out dx, al
     disk.extend(text.bytes().flat_map(|byte| [0xb0, byte, 0xee]));
     // cli; hlt
@@ -138,6 +143,59 @@ fn a_kernel_panic_fails_the_command_without_waiting_for_other_machines() {
     assert!(error.contains("---[ end Kernel panic"), "{error}");
     assert!(error.contains("broken: stopped") && error.contains("vm-0: removed"), "{error}");
     assert_eq!(project.qemu_count(), 0);
+}
+
+#[test]
+#[ignore = "needs root and QEMU"]
+fn a_kernel_panic_after_the_boot_fails_the_command() {
+    // xor ah, ah; int 0x16
+    const WAIT_FOR_KEY: [u8; 4] = [0x30, 0xe4, 0xcd, 0x16];
+    let without_halt = PANIC.split_inclusive('\n').next().unwrap();
+    let site = "- {hosts: all, gather_facts: false, tasks: [wait_for_connection: {}, ping: {}]}";
+    for (command, report) in
+        [("apply --yes", PANIC), ("drift", PANIC), ("apply --yes", without_halt)]
+    {
+        let (project, disk) = (Project::new(60), boot_disk_starting_with(&WAIT_FOR_KEY, report));
+        let digest = HEXLOWER.encode(&Sha256::digest(&disk));
+        project.write("disk.img", disk);
+        project.write(
+            "vms.yaml",
+            format!(
+                "plugin: machines\nmachines:\n  - {{name: vm, arch: x86_64, memory: 128M,\n     \
+                 image: {{path: disk.img, checksum: 'sha256:{digest}'}}}}\n"
+            ),
+        );
+        project.write("site.yaml", site);
+        project.accept_logins();
+        project.run(0, "machines up");
+        // Like a session with a halted guest, this one ends only with the port that QEMU forwards.
+        let started = project.checkout.home().join("started");
+        let wait =
+            "for _ in $(seq 450); do ss -Hlt | grep -q . || break; sleep 0.2; done; exit 255";
+        let query = "[ $1 != -G ] || exit 0";
+        project.write("ssh", format!("#!/bin/sh\n{query}\ntouch {}\n{wait}\n", started.display()));
+        let machine = project.stores()[0].join("vm");
+        let started_at = Instant::now();
+        let error = std::thread::scope(|scope| {
+            let running = scope.spawn(|| project.run(4, command));
+            tests::poll_until(|| (started.exists() || running.is_finished()).then_some(()));
+            // The firmware discards the keys that are pressed before the guest starts.
+            tests::poll_until(|| {
+                let console = std::fs::read_to_string(machine.join("console.log")).unwrap();
+                console.contains("panic").then_some(()).or_else(|| {
+                    monitor(&machine, "sendkey ret");
+                    None
+                })
+            });
+            running.join().unwrap()
+        });
+        assert!(started_at.elapsed() < Duration::from_secs(60), "{error}");
+        assert_eq!(error.matches("error: machine `vm` had a kernel panic").count(), 1, "{error}");
+        assert!(error.contains(report.lines().last().unwrap()), "{error}");
+        assert_eq!(project.qemu_count(), 0);
+        project.accept_logins();
+        assert!(project.run(0, "machines up").contains("1 to start"));
+    }
 }
 
 #[test]

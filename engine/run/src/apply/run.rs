@@ -132,6 +132,8 @@ pub(crate) struct Termination {
     aborted: AtomicBool,
     /// True once more hosts in a batch have failed than `max_fail_percentage` allows.
     exceeded_max_failures: AtomicBool,
+    /// True once a machine is known to be down for good.
+    has_lost_machine: AtomicBool,
     /// The input errors that stopped the run.
     pub(crate) errors: Mutex<Vec<Diagnostic>>,
 }
@@ -324,6 +326,16 @@ impl Run {
     pub(crate) fn stop_with_error(&self, error: Diagnostic) {
         language::locks::lock(&self.termination.errors).push(error);
         self.stop();
+    }
+
+    /// Stops the run because a machine is down for good. Tasks no longer wait for hosts, or retry.
+    pub fn stop_for_lost_machine(&self, error: Diagnostic) {
+        self.stop_with_error(error);
+        self.termination.has_lost_machine.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn has_lost_machine(&self) -> bool {
+        self.termination.has_lost_machine.load(Ordering::Relaxed)
     }
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod config;
 mod config_file;
 mod engine_section;
+pub(crate) mod guest_panics;
 pub(crate) mod inventory;
 pub(crate) mod options;
 pub(crate) mod passwords;

@@ -216,6 +216,7 @@ pub(crate) async fn wait_for_connection(
                 returns.insert("elapsed".into(), Value::Int(started.elapsed().as_secs() as i64));
                 return Ok(ActionResult::ok(returns));
             }
+            Err(error) if ctx.run.has_lost_machine() => return Err(error),
             Err(error) if error.kind == Kind::Unreachable && started.elapsed() < timeout => {
                 tokio::time::sleep(checked_duration("sleep", number("sleep", 1.0).max(0.1))?).await;
             }

@@ -265,7 +265,7 @@ async fn poll_until_success(
     is_expected: impl Fn(&str) -> bool,
 ) -> bool {
     let started = Instant::now();
-    while started.elapsed() < options.reboot_timeout {
+    while started.elapsed() < options.reboot_timeout && !ctx.run.has_lost_machine() {
         ctx.run.remotes.reset(poll_connection).await;
         let attempt = ctx.run.remotes.run_raw(poll_connection, target.user.as_ref(), command);
         if let Ok(Ok(output)) =

@@ -107,7 +107,7 @@ impl TaskContext<'_> {
                 }
                 return Ok(outcome);
             }
-            if attempt >= max_attempts || is_final {
+            if attempt >= max_attempts || is_final || self.run.has_lost_machine() {
                 // As in Ansible, the first attempt does not count as a retry.
                 outcome.set_result_entry("attempts", Value::Int(attempt - 1));
                 outcome.set_result_entry("failed", Value::Bool(true));

@@ -3,6 +3,7 @@
 use super::Session;
 use crate::cli::ansible::plugin_guard::CallbackGuard;
 use crate::cli::setup::config::Config;
+use crate::cli::setup::guest_panics;
 use language::diagnostic::Diagnostic;
 use language::template::Templates;
 use plan::event::Observer;
@@ -165,7 +166,8 @@ impl Session {
         {
             fleet.enable_vars_deprecation_warning();
         }
-        Ok(new_run(RunParts {
+        let is_offline = matches!(mode, Mode::Offline { .. });
+        let run = new_run(RunParts {
             fleet: Arc::new(fleet),
             compiler,
             remotes: self.remotes.clone(),
@@ -173,6 +175,10 @@ impl Session {
             mode,
             options: run_options,
             inventory_sources: self.inventory_sources.clone(),
-        }))
+        });
+        if !is_offline {
+            guest_panics::watch(self.inventory.clusters(), &run)?;
+        }
+        Ok(run)
     }
 }
