@@ -508,6 +508,23 @@ fn the_model_survives_the_undo_of_a_rolling_change() {
 
 #[test]
 #[ignore = "needs test hosts"]
+fn an_undo_of_zookeeper_stops_after_one_server() {
+    let cluster = Cluster::new(3);
+    cluster.write_inventory(3, "");
+    let site = ["playbooks/jubatus/site.yaml"];
+    cluster.engine(&["apply", "--yes"], &site, &[]).expect_exit(0);
+    cluster.train(3, "kept");
+    cluster.engine(&["apply", "--yes"], &site, &["-e", "zookeeper_heap=200m"]).expect_exit(0);
+    let paused = cluster.engine(&["undo", "--yes"], &site, &[]).expect_exit(2);
+    assert!(paused.err.contains("has kept its session"), "{}", paused.printed());
+    let has_new_heap =
+        |index: &usize| cluster.hosts.sh(*index, "ps -C java -o args").contains("200m");
+    assert_eq!((0..3).filter(has_new_heap).count(), 2);
+    cluster.expect_model(3, &["kept"]);
+}
+
+#[test]
+#[ignore = "needs test hosts"]
 fn a_supervisor_that_lost_its_registration_is_repaired() {
     let cluster = Cluster::new(1);
     cluster.write_inventory(1, "    jubatus_launcher: jubactl\n");
