@@ -126,8 +126,8 @@ impl Chain {
         self.expect_new_blocks("all validators", &ALL, genesis);
     }
 
-    fn undo(&self) -> Run {
-        self.system.engine(&["undo", "--yes"], "site.yaml", &[])
+    fn undo(&self, options: &[&str]) -> Run {
+        self.system.engine(&["undo", "--yes"], "site.yaml", options)
     }
 }
 
@@ -154,8 +154,7 @@ fn a_playbook_of_five_modules_keeps_its_chain() {
 
     // The undo is partial, because commands have created the restored node's keys. That node has no
     // earlier check.
-    let undo =
-        chain.system.engine(&["undo", "--yes", "--continue"], "site.yaml", &[]).expect_exit(2);
+    let undo = chain.undo(&["--continue"]).expect_exit(2);
     assert_eq!(chain.status(LOST), None, "{}", undo.printed());
     chain.expect_new_blocks("undo", &SURVIVORS, &genesis);
 
@@ -203,6 +202,11 @@ fn the_loom_playbook_keeps_its_chain() {
 
     chain.publish_build(4);
     chain.expect_restart(&ALL, 4, || chain.apply(&[]).expect_exit(0));
-    chain.expect_restart(&ALL, 3, || chain.undo().expect_exit(0));
+    chain.expect_restart(&ALL, 3, || {
+        // The undo does not know how many peers a node had before its restart.
+        let paused = chain.undo(&[]).expect_exit(2);
+        assert!(paused.err.contains("reconnected to its peers"), "{}", paused.printed());
+        chain.undo(&["--continue"]).expect_exit(0)
+    });
     chain.expect_new_blocks("undo", &ALL, &genesis);
 }
