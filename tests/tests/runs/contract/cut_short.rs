@@ -15,7 +15,7 @@ const SYSTEM_CALLS: &str = "/^(mkdir|rename|link|symlink|unlink|f?chmod|[fl]?cho
 const CUTS: [usize; 7] = [1, 2, 3, 5, 8, 13, 21];
 const CUT_HOST: usize = 2;
 /// The records of `engine`, and the logs, stamps and backups that programs make of each state that they pass.
-const IGNORED_PATHS: [&str; 15] = [
+const IGNORED_PATHS: [&str; 16] = [
     "etc/lvm/archive",
     "home/ubuntu/.local/state/engine",
     "root/.npm/_logs",
@@ -24,6 +24,7 @@ const IGNORED_PATHS: [&str; 15] = [
     "root/.cache",
     "var/lib/engine",
     "var/lib/dpkg/status-old",
+    "var/lib/mysql/mysqld-relay-bin.000001",
     "etc/passwd-",
     "etc/group-",
     "etc/shadow-",
