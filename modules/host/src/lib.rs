@@ -270,6 +270,21 @@ impl Host {
         }
     }
 
+    /// Reports a `problem` that keeps a task from having its declared effect. Fails if the task would
+    /// introduce it (`is_new`). A host that already matches only gets a warning.
+    pub fn refuse_new_fault(
+        &mut self,
+        is_new: bool,
+        problem: String,
+        hint: &str,
+    ) -> Result<(), ModuleError> {
+        if is_new {
+            return Err(protocol::outcome::Failure::new(problem).hint(hint).into());
+        }
+        self.warn(problem);
+        Ok(())
+    }
+
     /// Removes and returns the warnings of the current module run.
     pub fn take_warnings(&mut self) -> Vec<String> {
         std::mem::take(&mut self.task.warnings)

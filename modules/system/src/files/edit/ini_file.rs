@@ -1,5 +1,6 @@
 //! The `ini_file` module: manages options in an INI file.
 
+mod continuation;
 mod entries;
 
 use crate::files::edit::lineinfile::{create_parents, read_text};
@@ -79,7 +80,11 @@ contract::module! {
             .part("section", "{section}")
     },
     doc: "Sets or removes an option in a section of an INI file, leaving the rest of the file \
-          unchanged.",
+          unchanged. An option keeps its indentation, and a new one is indented like the others.\n\n\
+          A value that spans several lines is replaced as a whole. If the lines below an option could be \
+          either its value or options of their own, a task that would change it fails.\n\n\
+          If a section occurs several times, the option is set in each part that has it. If the parts disagree \
+          on another option, they may be separate records: select one with `section_has_values`.",
     examples: [
         r#"{"path": "/scratch/app.ini", "section": "server", "option": "port", "value": "9999", "mode": "0644"}"#,
         r#"{"path": "/scratch/app.ini", "section": "peers", "option": "peer", "values": ["a", "b"]}"#,
@@ -151,7 +156,33 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let existing = before.as_deref().unwrap_or_default();
     let (bom, existing) =
         existing.split_at(existing.len() - existing.trim_start_matches('\u{feff}').len());
-    let (entries, message) = apply_edit(args, &conditions, parse_entries(existing), &values)?;
+    let edit = |text: &str| {
+        let parsed = parse_entries(text, args.option.as_deref());
+        let parts = parts_to_edit(args, &conditions, &parsed.0, &values);
+        let (entries, message) = apply_edit(args, &conditions, parsed, &parts.ranges, &values)?;
+        let text: String =
+            entries.iter().flat_map(|entry| &entry.lines).map(String::as_str).collect();
+        Ok::<_, ModuleError>((text, message, parts.is_ambiguous))
+    };
+    let (edited, message, is_ambiguous) = edit(existing)?;
+    // For example, the line above the new one may end with a backslash.
+    if edited != existing && conditions.is_empty() && edit(&edited)?.0 != edited {
+        let failure = Failure::new(format!(
+            "cannot edit {}: the option would not be read back as it is written",
+            args.path.display()
+        ));
+        return Err(failure.hint("does a value next to it continue on the following line?").into());
+    }
+    if is_ambiguous {
+        let problem = format!(
+            "{} sets `{}` in a later section [{}] too, which may override the first",
+            args.path.display(),
+            args.option.as_deref().unwrap_or_default(),
+            args.section.as_deref().unwrap_or_default()
+        );
+        let hint = "select the section with `section_has_values`, or merge the sections";
+        host.refuse_new_fault(message != "OK", problem, hint)?;
+    }
     // Without `exclusive`, the task does not own the option's other values.
     if let Some(option) = args
         .option
@@ -164,9 +195,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             &FilePart::setting(args.section.as_deref().filter(|name| !name.is_empty()), option),
         )?;
     }
-    let text: String = std::iter::once(bom)
-        .chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str))
-        .collect();
+    let text = format!("{bom}{edited}");
     require_valid_toml(&args.path, existing, &text)?;
     let content = Content::of(host::files::encoding::to_raw_bytes(&text));
     let link = host.files().stat(&path)?.filter(|stat| stat.kind == FileKind::Link);
@@ -258,13 +287,13 @@ impl SectionCondition {
     }
 }
 
-/// Returns the start and exclusive end of the body of the first section that has this name and
-/// meets all `conditions`. If `section` is `None`, returns the range before the first heading.
-fn section_range(
+/// Returns the start and exclusive end of the body of each section that has this name and meets all
+/// `conditions`. If `section` is `None`, returns the range before the first heading.
+fn section_ranges(
     entries: &[Entry],
     section: Option<&str>,
     conditions: &[SectionCondition],
-) -> Option<(usize, usize)> {
+) -> Vec<(usize, usize)> {
     let range_to_next_heading = |start: usize| {
         let end = entries[start..]
             .iter()
@@ -272,24 +301,94 @@ fn section_range(
             .map_or(entries.len(), |offset| start + offset);
         (start, end)
     };
-    let Some(section) = section else { return Some(range_to_next_heading(0)) };
+    let Some(section) = section else { return vec![range_to_next_heading(0)] };
     let ranges = entries
         .iter()
         .enumerate()
         .filter(|(_, entry)| entry.heading() == Some(section.trim()))
         .map(|(at, _)| range_to_next_heading(at + 1));
-    ranges.into_iter().find(|(start, end)| {
+    let meets_conditions = |(start, end): &(usize, usize)| {
         conditions.iter().all(|condition| condition.is_met_by(&entries[*start..*end]))
-    })
+    };
+    ranges.filter(meets_conditions).collect()
 }
 
-/// Formats an option's line, honouring `no_extra_spaces`, with `line_ending`. Refuses a
-/// name or value that would not parse back.
+/// The bodies of the sections that a task edits, among those with its section's name.
+struct Parts {
+    ranges: Vec<(usize, usize)>,
+    /// True if a section that is not edited may override the result.
+    is_ambiguous: bool,
+}
+
+/// Chooses among sections with the same name. Most programs merge them, so that the last value
+/// wins, but WireGuard's `[Peer]` and systemd's `[Route]` are separate records.
+fn parts_to_edit(
+    args: &Args,
+    conditions: &[SectionCondition],
+    entries: &[Entry],
+    values: &[String],
+) -> Parts {
+    let section = args.section.as_deref().filter(|section| !section.is_empty());
+    let all = section_ranges(entries, section, conditions);
+    let Some(name) = args.option.as_deref().filter(|_| all.len() > 1) else {
+        return Parts { ranges: all, is_ambiguous: false };
+    };
+    let settings =
+        |(start, end): (usize, usize)| entries[start..end].iter().filter_map(Entry::active_option);
+    let values_in = |range, name: &str| -> Vec<Option<&str>> {
+        settings(range).filter(|it| it.name == name).map(|it| it.value.as_deref()).collect()
+    };
+    let is_network_file = args
+        .path
+        .extension()
+        .is_some_and(|extension| extension == "network" || extension == "netdev");
+    let only_adds = args.state == State::Present && !args.exclusive;
+    let with_option: Vec<_> =
+        all.iter().copied().filter(|range| !values_in(*range, name).is_empty()).collect();
+    let first = all[0];
+    if !conditions.is_empty() || is_network_file || only_adds || with_option.is_empty() {
+        return Parts { ranges: vec![first], is_ambiguous: false };
+    }
+    let disagrees_with_first = |range: &(usize, usize)| {
+        settings(*range).filter(|other| other.name != name).any(|other| {
+            let in_first = values_in(first, &other.name);
+            !in_first.is_empty() && in_first != values_in(*range, &other.name)
+        })
+    };
+    if !all.iter().any(disagrees_with_first) {
+        return Parts { ranges: with_option, is_ambiguous: false };
+    }
+    let is_as_declared = |range: &(usize, usize)| {
+        let declared = values.iter().map(|value| Some(value.as_str()));
+        args.state == State::Present && values_in(*range, name).into_iter().eq(declared)
+    };
+    let is_ambiguous = with_option.iter().any(|range| *range != first && !is_as_declared(range));
+    Parts { ranges: vec![first], is_ambiguous }
+}
+
+/// The whitespace around an option's line.
+#[derive(Clone, Copy)]
+struct Layout<'a> {
+    indentation: &'a str,
+    line_ending: &'a str,
+}
+
+/// Returns the indentation for an option that is added below `entries`, in a section whose first
+/// option has the indentation `first`. A line that is deeper than the option above it could
+/// continue that option's value.
+fn new_indentation(first: &str, entries: &[Entry]) -> String {
+    let above =
+        entries.iter().rfind(|entry| entry.active_option().is_some()).map(Entry::indentation);
+    above.filter(|above| above.len() < first.len()).unwrap_or(first).to_owned()
+}
+
+/// Formats an option's line, honouring `no_extra_spaces`. Refuses a name or value that would not
+/// parse back.
 fn format_option(
     args: &Args,
     name: &str,
     value: Option<&str>,
-    line_ending: &str,
+    Layout { indentation, line_ending }: Layout<'_>,
 ) -> Result<Entry, ModuleError> {
     let has_reserved_prefix = name.starts_with(['[', '#', ';']);
     if require_single_field(name, |c| c == '=')?.trim().is_empty() || has_reserved_prefix {
@@ -299,9 +398,9 @@ fn format_option(
         ));
     }
     let text = match value.map(require_single_line).transpose()? {
-        Some(value) if args.no_extra_spaces => format!("{name}={value}{line_ending}"),
-        Some(value) => format!("{name} = {value}{line_ending}"),
-        None => format!("{name}{line_ending}"),
+        Some(value) if args.no_extra_spaces => format!("{indentation}{name}={value}{line_ending}"),
+        Some(value) => format!("{indentation}{name} = {value}{line_ending}"),
+        None => format!("{indentation}{name}{line_ending}"),
     };
     Ok(Entry::from_line(text))
 }
@@ -315,6 +414,7 @@ fn apply_edit(
     args: &Args,
     conditions: &[SectionCondition],
     (mut entries, line_ending): Edited,
+    ranges: &[(usize, usize)],
     values: &[String],
 ) -> Result<Edited, ModuleError> {
     let section = args.section.as_deref().filter(|section| !section.is_empty());
@@ -322,59 +422,75 @@ fn apply_edit(
         // Start a new file with a blank line, as Ansible does.
         entries.push(Entry::from_line(line_ending.to_string()));
     }
-    let existing_range = section_range(&entries, section, conditions);
     let Some(name) = &args.option else {
-        return Ok(match (args.state, existing_range, section) {
-            (State::Absent, Some((start, end)), Some(_)) => {
-                entries.drain(start - 1..end);
+        return Ok(match (args.state, ranges.is_empty(), section) {
+            (State::Absent, false, Some(_)) => {
+                for (start, end) in ranges.iter().rev() {
+                    entries.drain(start - 1..*end);
+                }
                 (entries, "section removed")
             }
-            (State::Present, None, Some(section)) => {
+            (State::Present, true, Some(section)) => {
                 append_heading(&mut entries, section, line_ending)?;
                 (entries, "only section added")
             }
             _ => (entries, "OK"),
         });
     };
-    let wanted: Vec<Option<&str>> = if values.is_empty() {
+    if ranges.is_empty() && args.state == State::Present {
+        append_heading(&mut entries, section.unwrap_or_default(), line_ending)?;
+        let layout = Layout { indentation: "", line_ending };
+        for condition in conditions.iter().filter(|condition| condition.option != *name) {
+            for value in values_to_write(&condition.values) {
+                entries.push(format_option(args, &condition.option, value, layout)?);
+            }
+        }
+        let condition_values = conditions
+            .iter()
+            .filter(|condition| condition.option == *name)
+            .flat_map(|condition| &condition.values)
+            .filter(|value| !values.contains(value))
+            .map(|value| Some(value.as_str()));
+        for value in values_to_write(values).into_iter().chain(condition_values) {
+            entries.push(format_option(args, name, value, layout)?);
+        }
+        return Ok((entries, "section and option added"));
+    }
+    let mut message = "OK";
+    for range in ranges.iter().rev() {
+        let result = edit_section(args, name, values, &mut entries, *range, line_ending)?;
+        message = if result == "OK" { message } else { result };
+    }
+    Ok((entries, message))
+}
+
+/// Returns the value of each line to write. An option without values has one line.
+fn values_to_write(values: &[String]) -> Vec<Option<&str>> {
+    if values.is_empty() {
         vec![None]
     } else {
         values.iter().map(|value| Some(value.as_str())).collect()
-    };
-    let (start, section_end) = match (existing_range, args.state) {
-        (Some(range), _) => range,
-        (None, State::Absent) => return Ok((entries, "OK")),
-        (None, State::Present) => {
-            append_heading(&mut entries, section.unwrap_or_default(), line_ending)?;
-            for condition in conditions.iter().filter(|condition| condition.option != *name) {
-                let values = if condition.values.is_empty() {
-                    vec![None]
-                } else {
-                    condition.values.iter().map(|value| Some(value.as_str())).collect()
-                };
-                values.into_iter().try_for_each(|value| {
-                    format_option(args, &condition.option, value, line_ending)
-                        .map(|line| entries.push(line))
-                })?;
-            }
-            let condition_values = conditions
-                .iter()
-                .filter(|condition| condition.option == *name && !args.exclusive)
-                .flat_map(|condition| &condition.values);
-            let condition_values = condition_values
-                .filter(|value| !values.contains(value))
-                .map(|value| Some(value.as_str()));
-            wanted.into_iter().chain(condition_values).try_for_each(|value| {
-                format_option(args, name, value, line_ending).map(|line| entries.push(line))
-            })?;
-            return Ok((entries, "section and option added"));
-        }
-    };
+    }
+}
+
+/// Sets or removes the option `name` in the body of one section. Returns the result's `msg`.
+fn edit_section(
+    args: &Args,
+    name: &str,
+    values: &[String],
+    entries: &mut Vec<Entry>,
+    (start, section_end): (usize, usize),
+    line_ending: &str,
+) -> Result<&'static str, ModuleError> {
+    let wanted = values_to_write(values);
+    let first_option = entries[start..section_end].iter().find(|it| it.active_option().is_some());
+    let first_indentation = first_option.map_or("", Entry::indentation).to_owned();
+    let mut replaced_indentation = None;
     let mut missing = wanted.clone();
     let (mut body, mut replace_at) = (Vec::new(), None);
     let settings = entries[start..section_end].iter().filter_map(|entry| entry.option.as_ref());
     let active_values: Vec<_> = settings
-        .filter(|existing| !existing.is_commented_out && existing.name == *name)
+        .filter(|existing| !existing.is_commented_out && existing.name == name)
         .map(|existing| existing.value.clone())
         .collect();
     // A comment that is only the option's name is documentation, unless the option is to have no
@@ -383,28 +499,42 @@ fn apply_edit(
         args.modify_inactive_option
             && args.exclusive
             && existing.is_commented_out
-            && existing.name == *name
+            && existing.name == name
             && (existing.value.is_some() || values.is_empty())
     };
     let mut message = "OK";
     for entry in entries.drain(start..section_end).collect::<Vec<_>>() {
-        let Some(existing) = entry.option.clone().filter(|existing| existing.name == *name) else {
+        let Some(existing) = entry.option.clone().filter(|existing| existing.name == name) else {
             body.push(entry);
             continue;
         };
         let value = existing.value.as_deref();
+        // If the task's own value ends with a backslash, the next line is not the task's.
+        let first_line = value.and_then(|value| value.lines().next());
+        if let Some(at) = missing.iter().position(|wanted| *wanted == first_line)
+            && args.state == State::Present
+            && entry.lines.len() > 1
+            && first_line.is_some_and(|line| line.ends_with('\\'))
+        {
+            missing.remove(at);
+            body.push(entry);
+            continue;
+        }
         let wanted_index = missing.iter().position(|wanted| *wanted == value);
+        let own_ending = entry.line_ending().unwrap_or(line_ending);
         match (args.state, existing.is_commented_out, wanted_index) {
             (State::Present, false, Some(at)) => {
                 missing.remove(at);
                 let new = if args.ignore_spaces {
                     entry.clone()
                 } else {
-                    format_option(args, name, value, entry.line_ending().unwrap_or(line_ending))?
+                    let layout =
+                        Layout { indentation: entry.indentation(), line_ending: own_ending };
+                    format_option(args, name, value, layout)?
                 };
                 // The last line of a file may have no line ending.
-                let is_unchanged =
-                    entry.lines.concat() == strip_line_ending(&new.lines.concat()) || new == entry;
+                let is_unchanged = entry.lines.concat() == strip_line_ending(&new.lines.concat())
+                    || new.lines == entry.lines;
                 message = if is_unchanged { message } else { "option changed" };
                 body.push(if is_unchanged { entry } else { new });
             }
@@ -413,12 +543,9 @@ fn apply_edit(
             {
                 missing.remove(at);
                 message = "option changed";
-                body.push(format_option(
-                    args,
-                    name,
-                    value,
-                    entry.line_ending().unwrap_or(line_ending),
-                )?);
+                let indentation = &new_indentation(&first_indentation, &body);
+                let layout = Layout { indentation, line_ending: own_ending };
+                body.push(format_option(args, name, value, layout)?);
             }
             (State::Present, true, _) if is_replaceable(&existing) => {
                 replace_at.get_or_insert(body.len());
@@ -429,10 +556,14 @@ fn apply_edit(
                 body.push(entry)
             }
             (State::Present, false, None) if !args.exclusive => body.push(entry),
+            (_, false, _) if entry.may_continue => return Err(unclear_value_error(args, name)),
             // The new value goes in this option's place. Keep the comments between its lines.
             (_, false, _) => {
                 message = "option changed";
-                replace_at.get_or_insert(body.len());
+                if replace_at.is_none() {
+                    replace_at = Some(body.len());
+                    replaced_indentation = Some(entry.indentation().to_owned());
+                }
                 body.extend(entry.comments());
             }
         }
@@ -449,16 +580,28 @@ fn apply_edit(
         if replace_at.is_some() && body.get(at).is_some_and(is_replaceable_entry) {
             body.remove(at);
         }
+        let indentation = &replaced_indentation
+            .unwrap_or_else(|| new_indentation(&first_indentation, &body[..at]));
         let new = missing
             .into_iter()
-            .map(|value| format_option(args, name, value, line_ending))
+            .map(|value| format_option(args, name, value, Layout { indentation, line_ending }))
             .collect::<Result<Vec<_>, _>>()?;
         let previous = if at == 0 { entries[..start].last_mut() } else { body.get_mut(at - 1) };
         previous.into_iter().for_each(|previous| terminate_last_line(previous, line_ending));
         body.splice(at..at, new);
     }
     entries.splice(start..start, body);
-    Ok((entries, message))
+    Ok(message)
+}
+
+fn unclear_value_error(args: &Args, name: &str) -> ModuleError {
+    let failure = Failure::new(format!(
+        "cannot change `{name}` in {}: the lines below it may be either its value or other options",
+        args.path.display()
+    ));
+    failure
+        .hint("if they are options, indent them alike. Otherwise use `replace`, or `config_keys` for TOML")
+        .into()
 }
 
 /// Adds a line ending to the entry's last line if it has none.
@@ -491,6 +634,7 @@ mod tests {
         let ini = "x = 0\n[a]\n# port = 1\nhost = h\n\n[b]\nhost = h\n";
         for (before, args, after) in [
             ("", json!({"section": "a", "option": "o", "value": 1}), "\n[a]\no = 1\n"),
+            ("", json!({"option": "o", "value": 1}), "o = 1\n\n"),
             (
                 "[a]\nx=1\n;y=2\n",
                 json!({"section": "a", "option": "y", "value": "3", "modify_inactive_option": false}),
@@ -717,5 +861,77 @@ mod tests {
             );
             assert_eq!(mode & 0o777, 0o600);
         }
+    }
+
+    fn set(section: &str, option: &str, value: &str) -> serde_json::Value {
+        json!({"path": "/scratch/f", "section": section, "option": option, "value": value})
+    }
+
+    #[test]
+    fn neighbours_and_indentation_are_kept() {
+        let idmap = "   idmap config * : backend = tdb\n   log level = 1\n";
+        for (before, after) in [
+            (format!("[s]\n   o = 1\n{idmap}"), format!("[s]\n   o = 2\n{idmap}")),
+            // Ansible removes the indentation of the options that it sets.
+            (format!("[s]\no = 1\n{idmap}"), format!("[s]\no = 2\n{idmap}")),
+            (format!("[s]\n   a = 1\no =\n{idmap}"), format!("[s]\n   a = 1\no = 2\n{idmap}")),
+            (format!("[s]\n{idmap}"), format!("[s]\n{idmap}   o = 2\n")),
+            (format!("[s]\n;   o = 1\n{idmap}"), format!("[s]\n   o = 2\n{idmap}")),
+            ("[s]\n\tR = {\no = 1\n\t}\n".into(), "[s]\n\tR = {\no = 2\n\t}\n".into()),
+            ("[s]\no = 1\n  flag\n  a = 1\n".into(), "[s]\no = 2\n  flag\n  a = 1\n".into()),
+            ("[s]\no = C:\\x\\\na b* = 1\n".into(), "[s]\no = 2\na b* = 1\n".into()),
+            ("[s]\na = A=1\n  B=2\n".into(), "[s]\na = A=1\n  B=2\no = 2\n".into()),
+            ("[s]\no: 1\no:x = 1\n".into(), "[s]\no = 2\no:x = 1\n".into()),
+        ] {
+            let mut harness = ModuleHarness::new();
+            harness.write("f", &before);
+            harness.assert_converges(&MODULE, set("s", "o", "2"));
+            assert_eq!(harness.read("f"), Some(after), "{before:?}");
+        }
+    }
+
+    #[test]
+    fn a_value_of_unclear_length_is_not_changed() {
+        for (value, below) in
+            [("1", "  flag\n"), ("", "  A=1\n"), ("[", "  1,\n]\n"), ("{", " a = 1\n}\n")]
+        {
+            let (mut harness, before) =
+                (ModuleHarness::new(), format!("[s]\no = {value}\n{below}"));
+            harness.write("f", &before);
+            assert_eq!(harness.assert_converges(&MODULE, set("s", "o", value)).1, []);
+            let message = harness.expect_failure(&MODULE, set("s", "o", "2"));
+            assert!(message.contains("either its value or other options"), "{message}");
+            assert_eq!(harness.read("f"), Some(before));
+        }
+    }
+
+    #[test]
+    fn a_later_part_of_a_section_does_not_override_the_task() {
+        let mut harness = ModuleHarness::new();
+        harness.write("f", "[s]\no = 1\n[t]\no = 1\n[s]\na = 1\n[s]\no = 3\n");
+        harness.assert_converges(&MODULE, set("s", "o", "2"));
+        assert_eq!(harness.read("f").unwrap(), "[s]\no = 2\n[t]\no = 1\n[s]\na = 1\n[s]\no = 2\n");
+        let absent = json!({"path": "/scratch/f", "section": "s", "state": "absent"});
+        harness.assert_converges(&MODULE, absent);
+        assert_eq!(harness.read("f").unwrap(), "[t]\no = 1\n");
+
+        let peers = "[Peer]\nKey = a\nIPs = 1\n[Peer]\nKey = b\nIPs = 2\n";
+        harness.write("f", peers);
+        let message = harness.expect_failure(&MODULE, set("Peer", "IPs", "3"));
+        assert!(message.contains("in a later section [Peer]"), "{message}");
+        harness.apply(&MODULE, set("Peer", "IPs", "1"));
+        assert_eq!(
+            (harness.host.take_warnings(), harness.read("f").unwrap()),
+            (vec![message], peers.into())
+        );
+    }
+
+    #[test]
+    fn a_backslash_joins_no_neighbour_to_the_option() {
+        let mut harness = ModuleHarness::new();
+        harness.write("f", "[s]\no = 1\na = 1 \\\n");
+        harness.assert_converges(&MODULE, set("s", "o", "2 \\"));
+        assert_eq!(harness.read("f").unwrap(), "[s]\no = 2 \\\na = 1 \\\n");
+        assert!(harness.expect_failure(&MODULE, set("s", "b", "1")).contains("not be read back"));
     }
 }

@@ -1,6 +1,7 @@
 //! Parses an INI file into headings, options with their continuation lines, and the lines in
 //! between.
 
+use super::continuation::{self, Relation, indentation};
 use host::files::edit::lines::{detect_line_ending, strip_line_ending};
 
 /// One line, or an option with the lines that continue its value and the comments among them.
@@ -10,6 +11,8 @@ pub(super) struct Entry {
     pub(super) lines: Vec<String>,
     /// The option, if the entry has one.
     pub(super) option: Option<Setting>,
+    /// True if the lines below, which are entries of their own, may continue the option's value.
+    pub(super) may_continue: bool,
 }
 
 /// An option parsed from the file.
@@ -26,7 +29,17 @@ pub(super) struct Setting {
 impl Entry {
     /// Makes an entry of a single line, parsing the option in it if there is one.
     pub(super) fn from_line(text: String) -> Entry {
-        Entry { option: parse_setting(&text), lines: vec![text] }
+        Entry { option: parse_setting(&text), lines: vec![text], may_continue: false }
+    }
+
+    /// Returns the option unless it is commented out.
+    pub(super) fn active_option(&self) -> Option<&Setting> {
+        self.option.as_ref().filter(|setting| !setting.is_commented_out)
+    }
+
+    /// Returns the indentation of the entry's first line.
+    pub(super) fn indentation(&self) -> &str {
+        self.lines.first().map_or("", |line| indentation(line))
     }
 
     /// Returns the section name if this entry is a heading.
@@ -41,11 +54,11 @@ impl Entry {
 
     /// Returns the comments between the entry's lines, which are kept if its option is removed.
     pub(super) fn comments(self) -> impl Iterator<Item = Entry> {
-        self.lines
-            .into_iter()
-            .skip(1)
-            .filter(|line| is_blank_or_comment(line))
-            .map(|line| Entry { lines: vec![line], option: None })
+        self.lines.into_iter().skip(1).filter(|line| is_blank_or_comment(line)).map(|line| Entry {
+            lines: vec![line],
+            option: None,
+            may_continue: false,
+        })
     }
 
     /// Returns the line ending of the entry's first line; `None` if it has none.
@@ -58,70 +71,81 @@ impl Entry {
 }
 
 /// Parses INI text into entries, joining continuation lines. Returns them with the file's line
-/// ending.
-pub(super) fn parse_entries(text: &str) -> (Vec<Entry>, &'static str) {
-    let mut entries: Vec<Entry> = Vec::new();
-    let mut lines = text.split_inclusive('\n').peekable();
-    while let Some(line) = lines.next() {
+/// ending. The option `name` is also recognised in the form `name: value`.
+pub(super) fn parse_entries(text: &str, name: Option<&str>) -> (Vec<Entry>, &'static str) {
+    let lines: Vec<&str> = text.split_inclusive('\n').collect();
+    let (mut entries, mut at) = (Vec::new(), 0);
+    // A section's first option continues nothing, so it shows how far options are indented.
+    let mut section_indentation = None;
+    while let Some(line) = lines.get(at) {
         let mut entry = Entry::from_line(line.to_string());
-        if let Some(setting) = entry.option.as_mut().filter(|setting| !setting.is_commented_out) {
-            let mut last = line;
-            // Blank lines and comments belong to the value only if it continues below them.
-            let mut pending_lines = Vec::new();
-            let mut rest = lines.clone();
-            while let Some(next) = rest.next() {
-                // A blank line ends a backslash continuation.
-                if next.trim().is_empty() && last.trim_end().ends_with('\\') {
-                    break;
-                }
-                if is_blank_or_comment(next) {
-                    pending_lines.push(next.to_string());
-                    continue;
-                }
-                if !is_continuation(line, last, next) {
-                    break;
-                }
-                entry.lines.append(&mut pending_lines);
-                entry.lines.push(next.to_string());
-                let value = setting.value.get_or_insert_default();
-                value.push('\n');
-                value.push_str(next.trim());
-                (last, lines) = (next, rest.clone());
-            }
+        if let Some(setting) = name.and_then(|name| parse_colon_setting(line, name)) {
+            entry.option = Some(setting);
         }
+        if entry.heading().is_some() {
+            section_indentation = None;
+        }
+        if let Some(setting) = entry.option.as_mut().filter(|setting| !setting.is_commented_out) {
+            let depth = indentation(line).len();
+            let depth = depth.max(*section_indentation.get_or_insert(depth));
+            let (count, may_continue) =
+                measure_value(&lines[at..], setting.value.as_deref(), depth);
+            for next in &lines[at + 1..at + count] {
+                entry.lines.push(next.to_string());
+                if !is_blank_or_comment(next) {
+                    let value = setting.value.get_or_insert_default();
+                    value.push('\n');
+                    value.push_str(next.trim());
+                }
+            }
+            entry.may_continue = may_continue;
+        }
+        at += entry.lines.len();
         entries.push(entry);
     }
     (entries, detect_line_ending(text))
 }
 
-/// Returns true if `next` continues the value of the option that starts at line `first` and
-/// currently ends at line `last`. A line continues after a backslash, as in systemd units
-/// (systemd.syntax(7)), or by deeper indentation, as in Python's configparser. Because some files
-/// indent their options, a line that looks like an option is treated as one.
-fn is_continuation(first: &str, last: &str, next: &str) -> bool {
-    let indent = |line: &str| line.len() - line.trim_start().len();
-    let is_option_name = |name: &str| {
-        name.starts_with(char::is_alphabetic)
-            && name.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c))
-    };
-    let is_heading = parse_heading(next).is_some();
-    let starts_entry =
-        is_heading || next.split_once('=').is_some_and(|(name, _)| is_option_name(name.trim()));
-    let last_trimmed = last.trim_end();
-    if let Some(text) = last_trimmed.strip_suffix('\\') {
-        // A Windows directory path can also end with a backslash.
-        return !(is_heading && indent(next) == 0)
-            && (!starts_entry || text.ends_with(char::is_whitespace));
+/// Returns how many of `lines` certainly belong to the option on the first of them, and whether
+/// more may. `depth` is the indentation of options here.
+fn measure_value(lines: &[&str], value: Option<&str>, depth: usize) -> (usize, bool) {
+    // Blank lines and comments belong to the value only if it continues below them.
+    let below = || (1..lines.len()).filter(|at| !is_blank_or_comment(lines[*at]));
+    let mut last = 0;
+    for at in below() {
+        let is_interrupted = lines[last + 1..at].iter().any(|line| line.trim().is_empty())
+            || lines[at].starts_with('[') && parse_heading(lines[at]).is_some();
+        match continuation::after_backslash(lines[last], lines[at]).filter(|_| !is_interrupted) {
+            Some(Relation::Continues) => last = at,
+            Some(Relation::Unclear) => return (last + 1, true),
+            Some(Relation::Separate) | None => break,
+        }
     }
-    indent(next) > indent(first)
-        && (!starts_entry
-            || last_trimmed.ends_with(['=', ','])
-            || first != last && !has_value(first))
+    if last > 0 {
+        return (last + 1, false);
+    }
+    let is_indented = |line: &str| indentation(line).len() > depth && parse_heading(line).is_none();
+    let indented: Vec<usize> = below().take_while(|at| is_indented(lines[*at])).collect();
+    let texts: Vec<&str> = indented.iter().map(|at| lines[*at]).collect();
+    match continuation::of_indented_lines(value, &texts) {
+        Relation::Continues => (indented.last().map_or(1, |at| at + 1), false),
+        Relation::Separate => (1, false),
+        Relation::Unclear => (1, true),
+    }
 }
 
-/// Returns false only if the line has a `=` with nothing after it.
-fn has_value(line: &str) -> bool {
-    line.split_once('=').is_none_or(|(_, value)| !value.trim().is_empty())
+/// Parses a line that sets the option `name` with a colon. Samba has colons in the names of its
+/// options, as in `fruit:model = x`, so a later `=` usually is the separator.
+fn parse_colon_setting(line: &str, name: &str) -> Option<Setting> {
+    let rest = line.trim().strip_prefix(name).filter(|_| !is_blank_or_comment(line))?;
+    let value = rest.trim_start().strip_prefix(':')?;
+    let is_separator =
+        !value.contains('=') || value.starts_with([' ', '\t']) && !value.contains(" = ");
+    is_separator.then(|| Setting {
+        name: name.to_owned(),
+        value: Some(value.trim().to_owned()),
+        is_commented_out: false,
+    })
 }
 
 /// Returns true if the line is blank or a comment.
@@ -169,7 +193,7 @@ mod tests {
                 ],
                 20,
             );
-            let (entries, _) = parse_entries(&text);
+            let (entries, _) = parse_entries(&text, Some("a"));
             assert_eq!(
                 entries.iter().flat_map(|entry| entry.lines.clone()).collect::<String>(),
                 text
@@ -180,19 +204,19 @@ mod tests {
     #[test]
     fn values_have_all_their_lines() {
         for (text, lines) in [
-            ("a =\n  x\n  y=1\nb = 2\n", vec![3, 1]),
-            ("a = x\n\n  y\n\nb\n", vec![3, 1, 1]),
+            ("a =\n  x\n  y==1\nb = 2\n", vec![3, 1]),
+            ("a = x\n\n  /y\n\nb\n", vec![3, 1, 1]),
             ("a=x \\\n# why\n--b=1 \\\nc\nd=1\n", vec![4, 1]),
             ("\ta = 1\n\tb = 2\n", vec![1, 1]),
             ("a = 1\n  b = 2\n", vec![1, 1]),
-            ("a = X=1,\n  Y=2\n[s]\n", vec![2, 1]),
+            ("a = x,\n  y\n[s]\n", vec![2, 1]),
             ("# a =\n  x\n", vec![1, 1]),
             ("a=x \\\n\nb=1\n", vec![1, 1, 1]),
             ("a=C:\\x\\\nb=1\n", vec![1, 1]),
             ("a=x \\\n[b]\n", vec![1, 1]),
             ("a = https://x\r\n  https://y?z=1\r\n", vec![2]),
         ] {
-            let (entries, _) = parse_entries(text);
+            let (entries, _) = parse_entries(text, None);
             assert_eq!(
                 entries.iter().map(|entry| entry.lines.len()).collect::<Vec<_>>(),
                 lines,
