@@ -81,7 +81,7 @@ fn sudo_logs_module_calls_but_no_secrets() {
 - {copy: {dest: /srv/key, content: swordfish-1}, no_log: true}
 - {command: cat /srv/key, no_log: true}
 - {ini_file: {path: /srv/ini, option: key, value: swordfish-2}, no_log: true}
-- user: {name: app, password: swordfish-3}
+- user: {name: app, password: '!swordfish-3'}
 - command: touch /srv/audited";
     host.engine(&["apply", "--yes", "--become"], tasks).expect_exit(0);
     assert_eq!(

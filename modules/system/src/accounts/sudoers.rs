@@ -13,7 +13,8 @@ choices! { pub enum Validation { Absent = "absent", Detect = "detect", Required 
 
 arguments! {
     struct Args {
-        /// The name of the rule, which is also its file name.
+        /// The name of the rule, which is also its file name. sudo ignores a file whose name
+        /// contains a dot or ends with `~`, so the task refuses to write one.
         name: String,
         /// Whether the rule should exist.
         state: State = State::Present,
@@ -70,6 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new());
     }
     let rule = format_rule(args)?;
+    check_file_name(args, &file, &rule, host)?;
     let has_visudo = host.has_program("visudo");
     if !has_visudo && args.validation == Validation::Required {
         return Err(host.missing_program_error("visudo", "install the package `sudo`"));
@@ -84,20 +86,40 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         &file,
         &DesiredPath { entry, mode: Some(Mode::Bits(0o440)), ..DesiredPath::default() },
     )?;
-    let outcome = Outcome::new();
-    Ok(if args.name.contains('.') || args.name.ends_with('~') {
-        outcome.warn(ignored_file_warning(&file))
-    } else {
-        outcome
-    })
+    Ok(Outcome::new())
 }
 
-/// Returns the warning that sudo skips this file because of its name.
-fn ignored_file_warning(file: &Path) -> String {
-    format!(
+/// Refuses to write a rule that sudo would skip because of its file's name. The file is never
+/// renamed, because that would activate a grant that has had no effect.
+fn check_file_name(
+    args: &Args,
+    file: &Path,
+    rule: &str,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    if !args.name.contains('.') && !args.name.ends_with('~') || is_included_by_name(file, host) {
+        return Ok(());
+    }
+    let is_new = host.files().read(file)?.as_deref() != Some(rule.as_bytes());
+    let problem = format!(
         "sudo does not read {}: it ignores files whose names contain a dot or end with `~`",
         file.display()
+    );
+    host.refuse_new_fault(
+        is_new,
+        problem,
+        "choose another `name`, for example with `_` for each dot",
     )
+}
+
+/// Returns true if `/etc/sudoers` includes this very file, which works with any name.
+fn is_included_by_name(file: &Path, host: &mut Host) -> bool {
+    // Only root can read it, and for other users the name decides.
+    let Ok(lines) = host.read_lines(Path::new("/etc/sudoers")) else { return false };
+    lines.texts().filter_map(|line| line.trim().split_once([' ', '\t'])).any(|(directive, path)| {
+        matches!(directive, "@include" | "#include")
+            && Path::new("/etc").join(path.trim().trim_matches('"')) == file
+    })
 }
 
 /// Formats the rule as a sudoers line, after one line for each of `defaults`.
@@ -260,5 +282,17 @@ mod tests {
         }
         harness.apply(&MODULE, args("absent"));
         assert!(harness.read("rule").is_some());
+    }
+
+    #[test]
+    fn a_file_that_sudo_ignores_is_not_written() {
+        let mut harness = ModuleHarness::new();
+        let args = json!({"name": "ann.lee", "user": "ann.lee", "commands": "ALL", "sudoers_path": "/scratch"});
+        let message = harness.expect_failure(&MODULE, args.clone());
+        assert!(message.starts_with("sudo does not read"), "{message}");
+        assert_eq!(harness.tree(), Vec::<String>::new());
+        harness.write("ann.lee", "ann.lee ALL=NOPASSWD: ALL\n");
+        harness.apply(&MODULE, args);
+        assert_eq!(harness.host.take_warnings(), [message]);
     }
 }

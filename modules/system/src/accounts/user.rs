@@ -135,7 +135,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             base_outcome
         });
     }
-    let existed = host.accounts().user_named(&args.name, args.local)?.is_some();
+    let existing = host.accounts().user_named(&args.name, args.local)?;
+    require_no_plain_password(args, existing.as_ref(), host)?;
+    let existed = existing.is_some();
     // useradd(8) rejects `-Z` on hosts without SELinux.
     let ignored_seuser = args.seuser.as_ref().filter(|_| !host.has_selinux());
     let seuser = args.seuser.clone().filter(|_| ignored_seuser.is_none());
@@ -179,6 +181,32 @@ fn validate_local_args(args: &Args) -> Result<(), ModuleError> {
         }
         None => Ok(()),
     }
+}
+
+/// Fails if the task would store a plain password in `/etc/shadow`, where no login would accept it.
+/// It is not hashed instead, because that would enable a password that has never worked.
+fn require_no_plain_password(
+    args: &Args,
+    user: Option<&User>,
+    host: &Host,
+) -> Result<(), ModuleError> {
+    let Some(password) = args.password.as_deref() else { return Ok(()) };
+    // Markers such as `x`, `NP` and `*LK*` disable the password, and `$` starts any kind of hash.
+    let is_plain = password.len() > 2
+        && !password.starts_with(['!', '*', '$'])
+        && !is_hash(password)
+        && !host.has_gap(password);
+    let is_new = user.is_none_or(|user| {
+        args.update_password == UpdatePassword::Always
+            && user.shadow.as_ref().is_some_and(|it| it.hash.trim_start_matches('!') != password)
+    });
+    if is_plain && is_new {
+        let failure = Failure::new(
+            "argument `password` of `user` is not a hash, so no login would accept it",
+        );
+        return Err(failure.hint("use the filter `password_hash`, or `!` for no password").into());
+    }
+    Ok(())
 }
 
 /// Adds warnings to the outcome for a password that is not hashed, and for `append` without
@@ -378,5 +406,19 @@ mod tests {
                 failure.message
             );
         }
+    }
+
+    #[test]
+    fn a_plain_password_is_not_stored() {
+        let mut harness = ModuleHarness::new();
+        let mut plan = |password: &str| {
+            harness
+                .run(false, &MODULE, json!({"name": "engine-no-such-user", "password": password}))
+                .result
+        };
+        assert!(
+            matches!(plan("correct horse"), Err(ModuleError::Failed(it)) if it.message.contains("not a hash"))
+        );
+        assert!(plan("*LK*").is_ok());
     }
 }

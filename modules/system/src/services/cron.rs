@@ -1,10 +1,13 @@
 //! The `cron` module: manages crontab entries and variables.
 
 mod entry;
+mod history;
+mod percent;
 
 use contract::{arguments, module};
+use history::History;
 use host::Host;
-use host::files::edit::crontabs::Crontab;
+use host::files::edit::crontabs::{Crontab, is_job_line};
 use host::files::edit::lines;
 use host::files::edit::lines::Lines;
 use host::files::encoding;
@@ -27,7 +30,8 @@ arguments! {
         /// The entry's name, which is stored in a comment above it. With `env`, the variable's
         /// name.
         name: String,
-        /// The command to run. With `env`, the variable's value.
+        /// The command to run. With `env`, the variable's value. A `%` that belongs to the
+        /// command, as in `date +%F`, is escaped. Any other starts the command's input.
         job ["value"]: Option<String>,
         /// Whether the entry should exist.
         state: State = State::Present,
@@ -76,8 +80,8 @@ module! {
             .entry(noun, "{name}")
     },
     doc: "Manages the entries and variables of a user's crontab or of a file in `/etc/cron.d`. \
-          Each entry is identified by the comment `#Ansible: NAME` above it. Invalid entries are \
-          rejected, because cron would ignore the whole crontab.",
+          Each entry is identified by the comment `#Ansible: NAME` above it. An identical job without that comment is adopted. \
+          The task fails if cron would not run the entry that it writes.",
     examples: [
         r#"{"name": "backup", "minute": "5", "hour": "2,5", "job": "backup --all", "user": "root", "cron_file": "/scratch/backup"}"#,
         r#"{"name": "at start", "special_time": "reboot", "job": "/opt/app/start", "user": "daemon", "cron_file": "/scratch/app"}"#,
@@ -92,16 +96,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(file) => Crontab::File(Path::new(entry::CRON_DIR).join(file)),
         None => Crontab::User(args.user.clone()),
     };
-    let mut warnings = Vec::new();
-    if let Crontab::File(path) = &crontab {
-        if host.follow_symlink(path)? == Path::new("/etc/crontab") {
-            return Err(ModuleError::failed(
-                "Will not manage /etc/crontab via cron_file, see documentation.",
-            ));
-        }
-        warnings.extend(
-            entry::ignored_file_warning(path, host).filter(|_| args.state == State::Present),
-        );
+    if let Crontab::File(path) = &crontab
+        && host.follow_symlink(path)? == Path::new("/etc/crontab")
+    {
+        return Err(ModuleError::failed(
+            "Will not manage /etc/crontab via cron_file, see documentation.",
+        ));
     }
     if let Some(job) =
         args.job.as_deref().filter(|_| args.state == State::Present && !args.env && !args.disabled)
@@ -110,18 +110,26 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if let (Crontab::File(path), Some(user)) = (&crontab, &args.user) {
             entry::check_user(path, user, host)?;
         }
-        if has_unescaped_percent(job) {
-            warnings.push("cron ends the command at the first `%` and gives it the rest as input; `\\%` is a literal percent sign".to_string());
-        }
     }
     if let Some(value) = args.job.as_deref().filter(|_| args.state == State::Present && args.env) {
         // The length limit includes the name, `=` and the quotes.
         entry::check_line_length(&entry::format_variable(&args.name, value)?, host)?;
     }
     let before = host.read_crontab(&crontab)?;
-    let after = edit_crontab(&before, args)?;
-    if let Some(file) = args.cron_file.as_ref().filter(|_| args.state == State::Present) {
-        entry::warn_about_invalid_entry(file, &after, host);
+    let job = job_to_write(args, &before, host)?;
+    let history = History::read(host, &crontab, &args.name);
+    let after = edit_crontab(&before, args, job.as_deref(), &history)?;
+    if args.state == State::Present && !args.disabled {
+        // Adopting a job only adds its comment.
+        let entries = |text| str::lines(text).filter(|line| job_name(line).is_none());
+        let is_new = !entries(&before).eq(entries(&after));
+        if !args.env {
+            entry::check_ranges(args, is_new, host)?;
+        }
+        if let Crontab::File(path) = &crontab {
+            entry::check_file_name(path, is_new, host)?;
+            entry::check_other_lines(path, &before, &after, is_new, host)?;
+        }
     }
     if args.state == State::Present {
         let part = if args.env {
@@ -132,6 +140,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.declare_cron_part(&crontab, &before, &part)?;
     }
     let backup_path = host.converge_crontab(&crontab, &after, args.backup)?;
+    if !args.env {
+        // A line that is still there after the edit was not replaced, so it is no former version.
+        let replaced =
+            named_job(&before, &args.name).filter(|old| !after.lines().any(|line| line == *old));
+        let versions: Vec<&str> = match named_job(&after, &args.name) {
+            Some(current) => std::iter::once(current).chain(replaced).collect(),
+            None => Vec::new(),
+        };
+        history.write(host, &versions);
+    }
     let names = |parse_name: fn(&str) -> Option<&str>| {
         after.lines().filter_map(parse_name).map(encoding::escape_for_display).collect::<Vec<_>>()
     };
@@ -140,13 +158,28 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(file) = &args.cron_file {
         outcome = outcome.with("cron_file", file.to_string_lossy().into_owned());
     }
-    outcome = host.with_backup_file(outcome, backup_path);
-    Ok(warnings.into_iter().fold(outcome, Outcome::warn))
+    Ok(host.with_backup_file(outcome, backup_path))
 }
 
-/// Returns true if the command contains an unescaped `%`, which cron treats as a newline.
-fn has_unescaped_percent(job: &str) -> bool {
-    job.match_indices('%').any(|(at, _)| !job[..at].ends_with('\\'))
+/// Returns the command or the variable's value to write; `None` for `state: absent`.
+fn job_to_write(args: &Args, before: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let Some(job) = args.job.clone().filter(|_| args.state == State::Present) else {
+        return Ok(None);
+    };
+    if args.env || !percent::has_unescaped(&job) || entry::is_busybox(host) {
+        return Ok(Some(job));
+    }
+    // Escaping a job that is installed already would start a command that has never run.
+    let line = format_job(args, &job);
+    let is_installed = before.lines().any(|existing| is_same_job(existing, &line));
+    let job = if is_installed { job } else { percent::escape_literals(&job) };
+    entry::check_line_length(&job, host)?;
+    if percent::has_unescaped(&job) && !args.disabled {
+        host.warn(
+            "cron ends the command at the first `%` and gives it the rest as input; `\\%` is a literal percent sign".into(),
+        );
+    }
+    Ok(Some(job))
 }
 
 /// Rejects missing or conflicting arguments.
@@ -178,6 +211,15 @@ fn job_name(line: &str) -> Option<&str> {
     line.strip_prefix("#Ansible: ")
 }
 
+/// Returns the job below the comment `#Ansible: NAME`.
+fn named_job<'a>(crontab: &'a str, name: &str) -> Option<&'a str> {
+    crontab
+        .lines()
+        .skip_while(|line| job_name(line) != Some(name))
+        .nth(1)
+        .filter(|line| is_job_line(line))
+}
+
 /// Returns the variable name if the line is an assignment.
 fn variable_name(line: &str) -> Option<&str> {
     let (name, _) = line.split_once('=')?;
@@ -188,12 +230,17 @@ fn variable_name(line: &str) -> Option<&str> {
 
 /// Returns the crontab with the task's job or variable set or removed. Other lines are preserved
 /// byte for byte.
-fn edit_crontab(before: &str, args: &Args) -> Result<String, ModuleError> {
+fn edit_crontab(
+    before: &str,
+    args: &Args,
+    job: Option<&str>,
+    history: &History,
+) -> Result<String, ModuleError> {
     let mut lines = Lines::parse_with_lf_endings(before);
-    match args.job.as_deref().filter(|_| args.state == State::Present) {
+    match job {
         Some(value) if args.env => set_variable(&mut lines, args, value)?,
         None if args.env => lines.retain(|line| variable_name(line) != Some(&args.name)),
-        job => set_job(&mut lines, &args.name, job.map(|job| format_job(args, job)))?,
+        job => set_job(&mut lines, &args.name, job.map(|job| format_job(args, job)), history)?,
     }
     Ok(lines.to_text())
 }
@@ -224,36 +271,63 @@ fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), Modul
     lines.insert(at, &line)
 }
 
-/// Sets the line below the comment `#Ansible: NAME`, appending both if missing, or removes both if
-/// `entry` is `None`. Duplicates are removed.
-fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(), ModuleError> {
-    let mut at = 0;
+/// Sets the job below the comment `#Ansible: NAME`, or removes both if `entry` is `None`. Duplicates
+/// are removed. If the comment has no job, an identical job without a comment is adopted.
+fn set_job(
+    lines: &mut Lines,
+    name: &str,
+    mut entry: Option<String>,
+    history: &History,
+) -> Result<(), ModuleError> {
+    let (mut at, mut vacancy) = (0, None);
     while at < lines.len() {
+        let is_own = |line: &str| is_job_line(line) && history.may_own(line, entry.as_deref());
         if lines.text(at).and_then(job_name) != Some(name) {
             at += 1;
-            continue;
+        } else if !lines.text(at + 1).is_some_and(is_own) {
+            // Somebody has deleted the job, or written something above it.
+            lines.remove(at);
+            vacancy.get_or_insert(at);
+        } else if let Some(entry) = entry.take() {
+            lines.set(at + 1, &entry)?;
+            at += 2;
+        } else {
+            lines.remove(at + 1);
+            lines.remove(at);
         }
-        // The next line belongs to this entry, unless it is another entry's comment.
-        let has_job_line = lines.text(at + 1).is_some_and(|next| job_name(next).is_none());
-        match entry.take() {
-            Some(entry) if has_job_line => lines.set(at + 1, &entry)?,
-            Some(entry) => lines.insert(at + 1, &entry)?,
-            // Remove a duplicate or unwanted entry.
-            None => {
-                lines.remove(at + usize::from(has_job_line));
-                if has_job_line {
-                    lines.remove(at);
-                }
-                continue;
-            }
+    }
+    let Some(entry) = entry else { return Ok(()) };
+    let is_unnamed = |at: usize| at == 0 || lines.text(at - 1).and_then(job_name).is_none();
+    let identical = (0..lines.len()).find(|at| {
+        is_unnamed(*at) && lines.text(*at).is_some_and(|line| is_same_job(line, &entry))
+    });
+    let rescheduled = vacancy.and_then(|start| {
+        let is_job = |at: &usize| lines.text(*at).is_some_and(is_job_line);
+        let at = (start..lines.len()).find(is_job).filter(|at| is_unnamed(*at))?;
+        (job_words(lines.text(at)?).1 == job_words(&entry).1).then_some(at)
+    });
+    let at = match identical.or(rescheduled) {
+        Some(at) => lines.set(at, &entry).map(|()| at)?,
+        None => {
+            let at = vacancy.unwrap_or(lines.len());
+            lines.insert(at, &entry).map(|()| at)?
         }
-        at += 2;
-    }
-    if let Some(entry) = entry {
-        lines.push(&format!("#Ansible: {name}"))?;
-        lines.push(&entry)?;
-    }
-    Ok(())
+    };
+    lines.insert(at, &format!("#Ansible: {name}"))
+}
+
+/// Splits a job's line into the words of its schedule and the remaining words.
+fn job_words(line: &str) -> (Vec<&str>, Vec<&str>) {
+    let mut words = line.split_ascii_whitespace();
+    let count = if line.trim_start().starts_with('@') { 1 } else { 5 };
+    (words.by_ref().take(count).collect(), words.collect())
+}
+
+/// Returns true if two lines differ at most in their spacing and in leading zeros of the schedule.
+fn is_same_job(first: &str, second: &str) -> bool {
+    let ((first_times, first), (second_times, second)) = (job_words(first), job_words(second));
+    let plain = |time| str::trim_start_matches(time, '0');
+    first == second && first_times.into_iter().map(plain).eq(second_times.into_iter().map(plain))
 }
 
 /// Formats a job's crontab line.
@@ -361,20 +435,64 @@ mod tests {
             json!({"job": "x".repeat(999)}),
             json!({"env": true, "job": "a\"b'c"}),
             json!({"env": true, "name": "A B"}),
+            json!({"weekday": "fri-mon"}),
         ] {
             let args =
                 json!({"name": "x", "job": "true", "user": "root", "cron_file": "/scratch/x"});
             harness.expect_failure(&MODULE, contract::test_support::merge_arguments(args, &more));
             assert_eq!(harness.read("x").as_deref(), Some(existing), "{more}");
         }
-        let args = json!({"name": "x", "job": "date +%F", "user": "root", "cron_file": "/scratch/x", "weekday": "fri-mon"});
-        let ran = harness.run(true, &MODULE, args);
-        let warnings =
-            [harness.host.take_warnings(), ran.result.expect("written").warnings].concat();
+    }
+
+    #[test]
+    fn a_faulty_job_that_is_installed_stays_with_warnings() {
+        let mut harness = ModuleHarness::new();
+        let mut args =
+            json!({"name": "x", "job": "date +%F", "user": "root", "cron_file": "/scratch/x"});
+        harness.assert_converges(&MODULE, args.clone());
+        assert_eq!(harness.read("x").unwrap(), "#Ansible: x\n* * * * * root date +\\%F\n");
+        assert_eq!(harness.host.take_warnings(), Vec::<String>::new());
+
+        harness.write("x", "#Ansible: x\n* * * * fri-mon root date +%F\n");
+        args["weekday"] = "fri-mon".into();
+        assert_eq!(harness.apply(&MODULE, args).1, []);
+        let warnings = harness.host.take_warnings();
         assert!(
-            warnings.len() == 2 && warnings[0].contains("fri-mon") && warnings[1].contains('%'),
+            warnings.len() == 2 && warnings[0].contains('%') && warnings[1].contains("fri-mon"),
             "{warnings:?}"
         );
+    }
+
+    #[test]
+    fn only_the_named_job_is_adopted_or_replaced() {
+        let own = "#Ansible: x\n0 4 * * * root bill\n";
+        let other = "#Ansible: y\n0 4 * * * root bill\n";
+        for (before, after) in [
+            ("A=1\n0 4 * * * root bill\nB=1\n".to_owned(), format!("A=1\n{own}B=1\n")),
+            ("00 04\t* * *\troot\tbill".to_owned(), own.to_owned()),
+            (other.to_owned(), format!("{other}{own}")),
+            ("0 5 * * * root bill\n".to_owned(), format!("0 5 * * * root bill\n{own}")),
+            ("#Ansible: x\nMAILTO=ann\n".to_owned(), format!("{own}MAILTO=ann\n")),
+            (
+                "#Ansible: x\n# 2 notes\n0 5 * * * root bill\n".to_owned(),
+                format!("# 2 notes\n{own}"),
+            ),
+            ("#Ansible: x\n\n@daily root y\n".to_owned(), format!("{own}\n@daily root y\n")),
+            ("#Ansible: x\n# 0 5 * * * root old\n".to_owned(), own.to_owned()),
+        ] {
+            let mut harness = ModuleHarness::new();
+            harness.write("x", &before);
+            let args = json!({"name": "x", "job": "bill", "minute": 0, "hour": 4, "user": "root", "cron_file": "/scratch/x"});
+            harness.assert_converges(&MODULE, args);
+            assert_eq!(harness.read("x"), Some(after), "{before:?}");
+        }
+        let mut harness = ModuleHarness::new();
+        harness.write("x", "#Ansible: x\nMAILTO=ann\n");
+        harness.assert_converges(
+            &MODULE,
+            json!({"name": "x", "state": "absent", "cron_file": "/scratch/x"}),
+        );
+        assert_eq!(harness.read("x").unwrap(), "MAILTO=ann\n");
     }
 
     #[test]

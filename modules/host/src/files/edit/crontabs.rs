@@ -194,6 +194,26 @@ impl Host {
     }
 }
 
+/// Returns true if a line of a crontab is a job, or a job that is commented out.
+pub fn is_job_line(line: &str) -> bool {
+    let text = line.trim_start();
+    let starts_schedule =
+        |text: &str| text.starts_with(|c: char| c.is_ascii_digit() || "*@~".contains(c));
+    let Some(comment) = text.strip_prefix('#') else {
+        // Cronie does not log a job that starts with a dash.
+        return starts_schedule(text.trim_start_matches('-'));
+    };
+    // Prose can start with a number too.
+    let words: Vec<&str> = comment.split_whitespace().collect();
+    match words.as_slice() {
+        [first, _, ..] if first.starts_with('@') => true,
+        [minute, hour, day, _, _, _, ..] => {
+            [minute, hour, day].iter().all(|it| starts_schedule(it))
+        }
+        _ => false,
+    }
+}
+
 /// Strips the header lines that some versions of cron prepend, which would otherwise accumulate.
 fn without_header(text: &str) -> String {
     let is_header = |line: &str| {

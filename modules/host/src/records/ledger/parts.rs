@@ -1,6 +1,7 @@
 //! Finds parts in the text of a file: lines, blocks, keys, cron jobs and settings.
 
 use super::encoding::digest;
+use crate::files::edit::crontabs::is_job_line;
 use crate::files::edit::lines::strip_line_ending;
 use formats::authorized_keys::Key;
 use formats::key_document::{Document, Format, KeyPath};
@@ -229,9 +230,8 @@ impl PartIndex {
                 starts.iter().rev().find_map(block).into_iter().collect()
             }
             FilePartKind::CronJob => {
-                let has_job = |at: usize| {
-                    self.lines.get(at + 1).is_some_and(|next| !next.starts_with("#Ansible: "))
-                };
+                let has_job =
+                    |at: usize| self.lines.get(at + 1).is_some_and(|next| is_job_line(next));
                 starts.into_iter().map(|at| at..at + 1 + usize::from(has_job(at))).collect()
             }
             FilePartKind::Section => {

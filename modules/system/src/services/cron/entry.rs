@@ -73,10 +73,25 @@ impl TimeField {
     }
 }
 
+fn schedule(args: &Args) -> impl Iterator<Item = (&'static TimeField, &String)> {
+    TIME_FIELDS.iter().zip([&args.minute, &args.hour, &args.day, &args.month, &args.weekday])
+}
+
+/// Returns true if the host has Debian's cron, or would get it. The daemon of Cronie and BusyBox is
+/// called `crond`.
+fn has_debian_cron(host: &Host) -> bool {
+    !host.has_program("crond") && (host.has_program("cron") || host.has_program("dpkg"))
+}
+
+/// Returns true if cron is that of BusyBox, for which `%` is an ordinary character.
+pub(super) fn is_busybox(host: &mut Host) -> bool {
+    let daemon = host.files().resolve_symlinks(Path::new("/usr/sbin/crond"));
+    daemon.is_ok_and(|program| program.ends_with("busybox"))
+}
+
 /// Rejects an entry that cron would reject.
 pub(super) fn validate_job(args: &Args, job: &str, host: &mut Host) -> Result<(), ModuleError> {
-    let schedule = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday];
-    for (field, text) in TIME_FIELDS.iter().zip(schedule) {
+    for (field, text) in schedule(args) {
         if !field.is_valid(text.trim()) {
             let TimeField(name, min, max, value_names) = field;
             let name_range = value_names
@@ -93,41 +108,71 @@ pub(super) fn validate_job(args: &Args, job: &str, host: &mut Host) -> Result<()
                 ))
                 .into());
         }
-        if text.trim().split(',').any(|part| field.check_item(part) == Some(false)) {
-            host.warn(format!(
-                "cron never matches the {} {text:?}: a range must be in ascending order",
-                field.0
-            ));
-        }
     }
     check_line_length(job, host)
 }
 
-/// Warns about another invalid entry in the file, which would make cron ignore the task's entry
-/// too.
-pub(super) fn warn_about_invalid_entry(file: &Path, text: &str, host: &mut Host) {
-    let path = host.files().resolve_symlinks(&Path::new(CRON_DIR).join(file)).unwrap_or_default();
-    if let Some((number, line)) =
-        first_invalid_line(text).filter(|_| path.parent() == Some(Path::new(CRON_DIR)))
-    {
-        let printable_line = encoding::escape_for_display(line);
-        host.warn(format!(
-            "nothing in {} will run: cron cannot read its line {number}, `{printable_line}`, and ignores all other lines",
-            path.display()
-        ));
+/// Refuses a descending range, unless the job is installed already (`is_new` is false).
+pub(super) fn check_ranges(args: &Args, is_new: bool, host: &mut Host) -> Result<(), ModuleError> {
+    for (field, text) in schedule(args) {
+        // Cronie reads a Sunday at the end of a range as 7.
+        let ends_week = |part: &str| {
+            let end = part.split(['-', '/']).nth(1).and_then(|end| field.parse_value(end));
+            field.0 == "weekday" && end == Some(0) && !has_debian_cron(host)
+        };
+        if text
+            .trim()
+            .split(',')
+            .any(|part| field.check_item(part) == Some(false) && !ends_week(part))
+        {
+            let problem = format!(
+                "cron never matches the {} {text:?}: a range must be in ascending order",
+                field.0
+            );
+            host.refuse_new_fault(
+                is_new,
+                problem,
+                "write two ranges, such as `22-23,0-2`; Sunday is both 0 and 7",
+            )?;
+        }
     }
+    Ok(())
 }
 
-/// Returns the first line with invalid time fields, and its line number.
-fn first_invalid_line(text: &str) -> Option<(usize, &str)> {
+/// Refuses to write to a file that Debian's cron ignores because of another, invalid entry.
+pub(super) fn check_other_lines(
+    file: &Path,
+    before: &str,
+    after: &str,
+    is_new: bool,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let Some((number, line)) = invalid_lines(after).next() else { return Ok(()) };
+    let path = host.files().resolve_symlinks(file)?;
+    if path.parent() != Some(Path::new(CRON_DIR)) || !has_debian_cron(host) {
+        return Ok(());
+    }
+    let problem = format!(
+        "nothing in {} will run: cron cannot read its line {number}, `{}`, and ignores all other lines",
+        path.display(),
+        encoding::escape_for_display(line)
+    );
+    // Several tasks may each repair one line.
+    let is_repair = invalid_lines(after).count() < invalid_lines(before).count();
+    host.refuse_new_fault(is_new && !is_repair, problem, "correct or remove that line first")
+}
+
+/// Returns the lines with invalid time fields, and their line numbers.
+fn invalid_lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let has_schedule = |line: &str| line.starts_with(|c: char| c.is_ascii_digit() || c == '*');
-    let lines = text.lines().map(str::trim).zip(1..).filter(|(line, _)| has_schedule(line));
     let is_valid_line = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         fields.len() > TIME_FIELDS.len()
             && TIME_FIELDS.iter().zip(fields).all(|(field, word)| field.is_valid(word))
     };
-    lines.filter(|(line, _)| !is_valid_line(line)).map(|(line, number)| (number, line)).next()
+    (1..)
+        .zip(text.lines().map(str::trim))
+        .filter(move |(_, line)| has_schedule(line) && !is_valid_line(line))
 }
 
 /// Rejects text that is too long for cron. Cronie and BusyBox, whose daemon is called `crond`,
@@ -162,23 +207,33 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
     })
 }
 
-/// Returns a warning if cron would silently ignore this file of `/etc/cron.d` because of its name.
-pub(super) fn ignored_file_warning(file: &Path, host: &Host) -> Option<String> {
-    let name = file
-        .file_name()
-        .filter(|_| file.parent() == Some(Path::new(CRON_DIR)))?
-        .to_string_lossy()
-        .into_owned();
-    let is_valid_name = match host.has_program("crond") {
-        true => {
-            !name.starts_with('.')
-                && !name.ends_with('~')
-                && ![".rpmsave", ".rpmorig", ".rpmnew"].iter().any(|end| name.ends_with(end))
-        }
-        false => name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_')),
+/// Refuses to write to a file of `/etc/cron.d` that cron ignores because of its name. It is never
+/// renamed, because that would start its other jobs.
+pub(super) fn check_file_name(
+    file: &Path,
+    is_new: bool,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let Some(name) = file.file_name().filter(|_| file.parent() == Some(Path::new(CRON_DIR))) else {
+        return Ok(());
     };
-    let reason = "cron ignores files whose names contain anything but letters, digits, hyphens and underscores";
-    (!is_valid_name).then(|| format!("nothing in {} will run: {reason}", file.display()))
+    let name = name.to_string_lossy();
+    let is_valid_name = if has_debian_cron(host) {
+        name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
+    } else {
+        !name.starts_with('.')
+            && !["~", ".rpmsave", ".rpmorig", ".rpmnew"].iter().any(|end| name.ends_with(end))
+    };
+    if is_valid_name {
+        return Ok(());
+    }
+    let problem =
+        format!("nothing in {} will run: cron ignores a file with this name", file.display());
+    host.refuse_new_fault(
+        is_new,
+        problem,
+        "use only letters, digits, hyphens and underscores in `cron_file`",
+    )
 }
 
 /// Formats a crontab line `NAME="value"`, with single quotes if the value contains double quotes.
@@ -247,7 +302,7 @@ mod tests {
 
     #[test]
     fn one_line_silences_a_file() {
-        let unread = |text: &str| first_invalid_line(text).map(|(number, _)| number);
+        let unread = |text: &str| invalid_lines(text).next().map(|(number, _)| number);
         assert_eq!(
             unread("# 99 x\nPATH=/bin\nA = 5 4\n@daily root x\n*/5 1-3 * jan mon root x\n\n"),
             None
