@@ -24,7 +24,8 @@ contract::arguments! {
         /// Hostname as it appears in the file. Use `[host]:port` for a port other than 22.
         name ["host"]: String,
         /// The full `known_hosts` line, including the hostname. If omitted with `state: absent`,
-        /// all keys of the host are removed.
+        /// the host's lines are removed as by `ssh-keygen -R`, which keeps those with `@revoked` or
+        /// `@cert-authority`.
         key: Option<String>,
         /// Path of the `known_hosts` file.
         path: PathBuf = protocol::arguments::FromValue::from_value(&Value::str("~/.ssh/known_hosts")).unwrap_or_default(),
@@ -44,7 +45,8 @@ contract::module! {
         task.resources(Kind::File, "{path=~/.ssh/known_hosts}").entry("host key", "of {name}")
     },
     doc: "Adds or removes a host's key in a `known_hosts` file. A new key replaces the host's \
-          existing key of the same type. Other hosts that share the line keep their key.",
+          existing key of the same type. The whole line is replaced, so the old key is no longer trusted \
+          for the host's other names either.",
     examples: [
         r#"{"path": "/scratch/known_hosts", "name": "node1", "key": "node1 ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJNpXQLsuSoLFThzU+fEXPhMtXUrKbV/pCnF7QE8WcdI"}"#,
         r#"{"path": "/scratch/known_hosts", "name": "node2", "hash_host": true, "key": "node2 ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJNpXQLsuSoLFThzU+fEXPhMtXUrKbV/pCnF7QE8WcdI"}"#,
@@ -93,6 +95,28 @@ impl<'a> HostKeyEntry<'a> {
             .is_ok_and(|salt| STANDARD.encode(digest::hmac_sha1(&salt, name.as_bytes())) == hash)
     }
 
+    /// Returns true if ssh uses the entry for this host, as `ssh-keygen -F` reports.
+    fn applies_to(&self, name: &str) -> bool {
+        if self.is_hashed() {
+            return self.lists_host(name);
+        }
+        let hosts = self.hosts.to_lowercase();
+        let matches = |pattern: &str| matches_pattern(pattern.as_bytes(), name.as_bytes());
+        hosts.split(',').any(matches)
+            && !hosts.split(',').filter_map(|host| host.strip_prefix('!')).any(matches)
+    }
+
+    /// Returns the hosts and patterns that the entry lists in plain text, without negated ones.
+    fn plain_names(&self) -> Vec<String> {
+        let names =
+            self.hosts.split(',').filter(|host| !self.is_hashed() && !host.starts_with('!'));
+        names.map(str::to_lowercase).collect()
+    }
+
+    fn has_same_key(&self, other: &HostKeyEntry<'_>) -> bool {
+        (self.marker, self.key_type, self.key) == (other.marker, other.key_type, other.key)
+    }
+
     /// Returns `line`, from which this entry was parsed, with its host field replaced by `names`.
     fn with_host_field(&self, line: &str, names: &str) -> String {
         let marker_end = self
@@ -119,6 +143,23 @@ impl<'a> HostKeyEntry<'a> {
     }
 }
 
+/// Matches a name against a pattern with `*` and `?`; see PATTERNS in ssh_config(5).
+fn matches_pattern(pattern: &[u8], name: &[u8]) -> bool {
+    // Whether the pattern so far matches each prefix of the name.
+    let mut matched: Vec<bool> = (0..=name.len()).map(|length| length == 0).collect();
+    for symbol in pattern {
+        let previous = matched.clone();
+        matched[0] &= *symbol == b'*';
+        for (at, byte) in name.iter().enumerate() {
+            matched[at + 1] = match symbol {
+                b'*' => previous[at + 1] || matched[at],
+                _ => previous[at] && (*symbol == b'?' || symbol == byte),
+            };
+        }
+    }
+    matched[name.len()]
+}
+
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.name.to_lowercase();
     if name.contains(',') {
@@ -135,37 +176,31 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("give the host's line as `key`")
             .into());
     }
-    let validate_line = |line: &&'_ str| {
-        let message = "Host parameter does not match hashed host field in supplied key";
-        let failure = || {
-            Failure::new(message)
-                .with("rc", 1)
-                .hint(format!("`key` must be a line that begins with `{name}`"))
-        };
-        HostKeyEntry::parse(line)
-            .filter(|entry| entry.lists_host(&name))
-            .map(|_| ())
-            .ok_or_else(failure)
-    };
-    key_lines.iter().try_for_each(validate_line)?;
+    // A scan of a host's name and address has lines for both.
+    let entries: Vec<_> = key_lines.iter().filter_map(|line| HostKeyEntry::parse(line)).collect();
+    let names_host = entries.is_empty() || entries.iter().any(|entry| entry.applies_to(&name));
+    if entries.len() != key_lines.len() || !names_host {
+        let failure =
+            Failure::new("Host parameter does not match hashed host field in supplied key");
+        return Err(failure
+            .with("rc", 1)
+            .hint(format!("`key` must be a line that begins with `{name}`"))
+            .into());
+    }
     let before = read_text(host, &args.path, &args.path, "utf-8")?;
     let mut lines = Lines::parse(before.as_deref().unwrap_or_default());
-    if key_lines.is_empty() {
-        remove_host(&mut lines, &name, |_| true)?;
+    match args.state {
+        State::Present => add_keys(args, &name, &key_lines, &entries, &mut lines)?,
+        State::Absent => remove_keys(&name, &entries, &mut lines)?,
     }
-    for line in &key_lines {
-        converge_key(args, &name, line, &mut lines)?;
-    }
-    for entry in key_lines
-        .iter()
-        .filter_map(|line| HostKeyEntry::parse(line))
-        .filter(|_| args.state == State::Present)
-    {
+    for entry in entries.iter().filter(|_| args.state == State::Present) {
+        let names = names_of(args, &name, entry);
         // The existing line may list other hostnames too, or may have held another key of this
         // type.
         let has_same_host_and_type = |line: &&str| {
             HostKeyEntry::parse(line).is_some_and(|existing| {
-                existing.lists_host(&name)
+                (existing.hosts == entry.hosts
+                    || names.iter().any(|name| existing.lists_host(name)))
                     && (existing.marker, existing.key_type) == (entry.marker, entry.key_type)
             })
         };
@@ -208,57 +243,108 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.with_path_info(&args.path, outcome)
 }
 
-/// Adds one key line of the host, replacing an outdated key of the same type, or removes it for
-/// `state: absent`.
-fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Result<(), ModuleError> {
-    let Some(entry) = HostKeyEntry::parse(line) else { return Ok(()) };
-    // A host has one key of each type, but may have several certificate authorities and revoked
-    // keys.
-    let has_same_type = |existing: &HostKeyEntry<'_>| {
-        (existing.marker, existing.key_type) == (entry.marker, entry.key_type)
-            && (existing.marker.is_none() || existing.key == entry.key)
-    };
-    let has_same_key =
-        |existing: &HostKeyEntry<'_>| has_same_type(existing) && existing.key == entry.key;
-    if args.state == State::Absent {
-        return remove_host(lines, name, has_same_key);
+/// Returns the names that a line of the task gives a key to. It is empty for the hash of another
+/// name than the task's.
+fn names_of(args: &Args, name: &str, entry: &HostKeyEntry<'_>) -> Vec<String> {
+    if entry.lists_host(name) && (entry.is_hashed() || should_hash(args, entry)) {
+        return vec![name.to_owned()];
     }
-    let (mut found, hashed) = (false, args.hash_host || entry.is_hashed());
-    remove_host(lines, name, |existing| {
-        let is_exact_match = has_same_key(existing) && existing.is_hashed() == hashed && !found;
-        found |= is_exact_match;
-        !is_exact_match && has_same_type(existing)
-    })?;
-    if found { Ok(()) } else { lines.push(&line_to_add(args, name, line, &entry)) }
+    let mut names = entry.plain_names();
+    // A hashed line has room for one name.
+    if should_hash(args, entry) {
+        names.truncate(1);
+    }
+    names
 }
 
-/// Removes the host from each of its lines for which `should_remove` returns true. A line that also
-/// lists other hosts is kept for them.
-fn remove_host(
-    lines: &mut Lines,
+/// Adds the task's lines, and removes the lines that give the same hosts other keys of those types.
+fn add_keys(
+    args: &Args,
     name: &str,
-    mut should_remove: impl FnMut(&HostKeyEntry<'_>) -> bool,
+    key_lines: &[&str],
+    entries: &[HostKeyEntry<'_>],
+    lines: &mut Lines,
 ) -> Result<(), ModuleError> {
-    let mut at = 0;
-    while let Some(line) = lines.text(at) {
-        let existing = HostKeyEntry::parse(line)
-            .filter(|existing| existing.lists_host(name) && should_remove(existing));
-        match existing.map(|existing| (existing.other_hosts(name), existing)) {
-            None => at += 1,
-            Some((remaining_hosts, _)) if remaining_hosts.is_empty() => lines.remove(at),
-            Some((remaining_hosts, existing)) => {
-                let line = existing.with_host_field(line, &remaining_hosts);
-                lines.set(at, &line)?;
-                at += 1;
+    let wanted: Vec<_> = entries.iter().map(|entry| (entry, names_of(args, name, entry))).collect();
+    let is_hashed = |entry: &HostKeyEntry<'_>| entry.is_hashed() || should_hash(args, entry);
+    let original = lines.clone();
+    lines.retain(|line| {
+        let Some(existing) = HostKeyEntry::parse(line) else { return true };
+        // A line for a pattern is not this host's own, so a new key does not replace it.
+        let rivals = wanted.iter().filter(|(entry, names)| {
+            (existing.marker, existing.key_type) == (entry.marker, entry.key_type)
+                && names.iter().any(|name| existing.lists_host(name))
+        });
+        let is_current = |entry: &HostKeyEntry<'_>| {
+            existing.key == entry.key && existing.is_hashed() == is_hashed(entry)
+        };
+        // A host may have several certificate authorities and revoked keys.
+        existing.marker.is_some()
+            || rivals.clone().next().is_none()
+            || rivals.clone().any(|(entry, _)| is_current(entry))
+    });
+    for (line, (entry, names)) in key_lines.iter().zip(&wanted) {
+        let is_known = |name: &String| {
+            lines
+                .texts()
+                .filter_map(HostKeyEntry::parse)
+                .any(|existing| existing.has_same_key(entry) && existing.applies_to(name))
+        };
+        if !names.iter().all(is_known) {
+            let subject = if entry.lists_host(name) { name } else { &names[0] };
+            lines.push(&line_to_add(args, subject, line, entry))?;
+        }
+    }
+    // Each scan has new salts, so the hash of another name cannot be found again.
+    if *lines != original {
+        for (line, _) in key_lines.iter().zip(&wanted).filter(|(_, (_, names))| names.is_empty()) {
+            lines.push(line)?;
+        }
+    }
+    Ok(())
+}
+
+/// Removes the lines with the keys of `entries`. Without any, removes what `ssh-keygen -R` would.
+fn remove_keys(
+    name: &str,
+    entries: &[HostKeyEntry<'_>],
+    lines: &mut Lines,
+) -> Result<(), ModuleError> {
+    for at in (0..lines.len()).rev() {
+        let Some(line) = lines.text(at) else { continue };
+        let Some(existing) = HostKeyEntry::parse(line) else { continue };
+        let mut same_keys = entries.iter().filter(|entry| existing.has_same_key(entry));
+        let is_selected = if entries.is_empty() {
+            existing.marker.is_none()
+        } else {
+            same_keys.clone().next().is_some()
+        };
+        if !is_selected {
+            continue;
+        }
+        if same_keys.any(|entry| entry.hosts == existing.hosts)
+            || existing.marker.is_none() && existing.applies_to(name)
+        {
+            lines.remove(at);
+        } else if existing.lists_host(name) {
+            // An authority or a revocation stays in force for the other hosts on its line.
+            match existing.other_hosts(name) {
+                others if others.is_empty() => lines.remove(at),
+                others => lines.set(at, &existing.with_host_field(line, &others))?,
             }
         }
     }
     Ok(())
 }
 
+/// Returns true if the entry's name is to be hashed. A hash cannot match like a pattern.
+fn should_hash(args: &Args, entry: &HostKeyEntry<'_>) -> bool {
+    args.hash_host && !entry.is_hashed() && !entry.hosts.contains(['*', '?'])
+}
+
 /// Returns the line to add, with the hostname hashed if `hash_host` is set.
 fn line_to_add(args: &Args, name: &str, line: &str, entry: &HostKeyEntry<'_>) -> String {
-    if !args.hash_host || entry.is_hashed() {
+    if !should_hash(args, entry) {
         return line.to_string();
     }
     // Derive the salt from the key, so that apply writes exactly what was planned.
@@ -274,7 +360,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn only_the_name_is_removed_from_a_line() {
+    fn only_the_lines_of_the_host_are_removed() {
         let mut rng = SeededRandom(4);
         for _ in 0..5000 {
             let text = rng.text(
@@ -285,40 +371,36 @@ mod tests {
                 14,
             );
             let mut lines = Lines::parse(&text);
-            remove_host(&mut lines, "a", |_| true).unwrap();
-            assert!(
-                !lines.texts().any(|line| HostKeyEntry::parse(line)
-                    .is_some_and(|existing| existing.lists_host("a"))),
-                "{text:?}"
-            );
-            let others = |text: &str| {
-                text.lines()
-                    .filter(|line| {
-                        HostKeyEntry::parse(line).is_none_or(|existing| !existing.lists_host("a"))
-                    })
-                    .count()
+            remove_keys("a", &[], &mut lines).unwrap();
+            let is_own = |line: &str| {
+                HostKeyEntry::parse(line)
+                    .is_some_and(|it| it.marker.is_none() && it.applies_to("a"))
             };
-            assert!(others(&lines.to_text()) >= others(&text), "{text:?}");
+            let others: String = text.split_inclusive('\n').filter(|line| !is_own(line)).collect();
+            assert_eq!(lines.to_text(), others, "{text:?}");
         }
     }
 
     #[test]
-    fn other_hosts_on_a_line_are_kept() {
-        let shared = "@cert-authority a,b ssh-rsa CCCC x\nb,a,c ssh-rsa AAAA b,a\r\n";
+    fn whole_lines_are_replaced_and_markers_are_kept() {
+        let markers = "@cert-authority a,b ssh-rsa CCCC x\n@revoked a ssh-rsa DDDD\n";
+        let (own, pattern) = ("b,a,c ssh-rsa AAAA b,a\r\n", "?,!c ssh-rsa EEEE\n");
+        let shared = &format!("{markers}{own}{pattern}");
         for (args, after) in [
+            (json!({"key": "a ssh-rsa BBBB"}), format!("{markers}{pattern}a ssh-rsa BBBB\n")),
+            (json!({"key": "a ssh-rsa AAAA"}), shared.clone()),
+            (json!({"key": "a,d ssh-rsa AAAA"}), format!("{shared}a,d ssh-rsa AAAA\n")),
             (
-                json!({"key": "a ssh-rsa BBBB"}),
-                "@cert-authority a,b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\na ssh-rsa BBBB\n",
+                json!({"key": "@cert-authority * ssh-rsa FFFF", "hash_host": true}),
+                format!("{shared}@cert-authority * ssh-rsa FFFF\n"),
             ),
-            (json!({"key": "a ssh-rsa AAAA"}), shared),
+            (json!({"key": "a ssh-rsa AAAA", "state": "absent"}), format!("{markers}{pattern}")),
             (
-                json!({"key": "a ssh-rsa AAAA", "state": "absent"}),
-                "@cert-authority a,b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\n",
+                json!({"key": "@cert-authority a ssh-rsa CCCC", "state": "absent"}),
+                shared.replacen("a,b", "b", 1),
             ),
-            (
-                json!({"state": "absent"}),
-                "@cert-authority b ssh-rsa CCCC x\nb,c ssh-rsa AAAA b,a\r\n",
-            ),
+            (json!({"state": "absent"}), markers.to_owned()),
+            (json!({"name": "c", "state": "absent"}), format!("{markers}{pattern}")),
         ] {
             let mut harness = ModuleHarness::new();
             harness.write("kh", shared);
@@ -329,7 +411,7 @@ mod tests {
                     &args,
                 ),
             );
-            assert_eq!(harness.read("kh").as_deref(), Some(after), "{args}");
+            assert_eq!(harness.read("kh"), Some(after), "{args}");
         }
     }
 
@@ -339,8 +421,10 @@ mod tests {
         let key = "# a:22 SSH-2.0\na ssh-rsa AAAA\na ssh-ed25519 BBBB\n";
         harness.assert_converges(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));
         assert_eq!(harness.read("kh").as_deref(), Some("a ssh-rsa AAAA\na ssh-ed25519 BBBB\n"));
-        let other =
-            json!({"path": "/scratch/kh", "name": "a", "key": "a ssh-rsa AAAA\nb ssh-rsa CCCC"});
+        let key = "10.0.0.1 ssh-rsa CCCC\na ssh-rsa CCCC\na ssh-rsa DDDD\n";
+        harness.assert_converges(&MODULE, json!({"path": "/scratch/kh", "name": "a", "key": key}));
+        assert_eq!(harness.read("kh"), Some(format!("a ssh-ed25519 BBBB\n{key}")));
+        let other = json!({"path": "/scratch/kh", "name": "a", "key": "b ssh-rsa CCCC"});
         assert!(
             harness.expect_failure(&MODULE, other).starts_with("Host parameter does not match")
         );
