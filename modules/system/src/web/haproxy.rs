@@ -8,12 +8,25 @@ use protocol::choices;
 use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
 const KIND: &str = Kind::HaproxyServer.name();
 /// The timeout for HAProxy's replies.
 const TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_WEIGHT: u64 = 256;
+
+// The values of `show servers state`; see HAProxy's management guide.
+/// In `srv_admin_state`: the server itself was put into maintenance.
+const FORCED_MAINTENANCE: u32 = 0x01;
+/// In `srv_admin_state`: the server itself was drained.
+const FORCED_DRAIN: u32 = 0x08;
+/// In `srv_op_state`: the server is down or in maintenance.
+const STOPPED: u32 = 0;
+/// In `srv_check_state` and `srv_agent_state`.
+const CHECK_CONFIGURED: u32 = 0x02;
+const CHECK_ENABLED: u32 = 0x04;
 
 choices! { pub enum State { Enabled = "enabled", Disabled = "disabled", Drain = "drain" } }
 
@@ -40,7 +53,8 @@ arguments! {
         shutdown_sessions: bool = false,
         /// Wait until the server has no sessions before disabling it.
         drain: bool = false,
-        /// Wait until HAProxy reports the new state.
+        /// Wait until an enabled server is up. With `drain`, wait until a drained server has no
+        /// sessions.
         wait: bool = false,
         /// Maximum number of checks while waiting.
         wait_retries: u64 = 25,
@@ -66,19 +80,19 @@ module! {
 struct Server {
     /// `BACKEND/SERVER`.
     name: String,
-    status: String,
+    /// The state that was set on the server itself, whatever its health.
+    state: State,
+    is_up: bool,
+    /// Whether each check is enabled; `None` if it is not configured.
+    health_check: Option<bool>,
+    agent_check: Option<bool>,
     weight: String,
+    /// The text that HAProxy displays, in which one condition hides another. It is only returned.
+    status: String,
     sessions: String,
 }
 
 impl Server {
-    fn state(&self) -> State {
-        match &self.status {
-            status if status.starts_with("MAINT") => State::Disabled,
-            status if status.starts_with("DRAIN") => State::Drain,
-            _ => State::Enabled,
-        }
-    }
     fn to_value(&self) -> Value {
         Value::map(
             [("status", &self.status), ("weight", &self.weight), ("scur", &self.sessions)]
@@ -130,7 +144,8 @@ fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, Modu
 
 /// Returns the servers that the task selects, including the changes of earlier tasks in a plan.
 fn selected_servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleError> {
-    let mut servers = parse_stats(&send_command(args, "show stat", host)?);
+    let states = send_command(args, "show servers state", host)?;
+    let mut servers = parse_servers(&states, &send_command(args, "show stat", host)?);
     servers.retain(|server| {
         let (backend, name) = server.name.split_once('/').unwrap_or_default();
         name == args.host && args.backend.as_ref().is_none_or(|wanted| wanted == backend)
@@ -139,34 +154,51 @@ fn selected_servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleE
         if let Some(planned) = host.planned_state(KIND, &server.name) {
             let text = |key: &str| planned.get(key).map(ToString::to_string).unwrap_or_default();
             (server.status, server.weight) = (text("status"), text("weight"));
+            let mut states = [State::Enabled, State::Disabled, State::Drain].into_iter();
+            server.state =
+                states.find(|state| state.word() == text("state")).unwrap_or(server.state);
         }
     }
     Ok(servers)
 }
 
-/// Parses the CSV output of `show stat`, whose first line names the columns.
-fn parse_stats(text: &str) -> Vec<Server> {
+/// Parses the rows of a table, whose columns are named by the line that starts with `#`.
+fn parse_table(text: &str, separator: char) -> Vec<HashMap<&str, &str>> {
     let mut lines = text.lines();
-    let columns: Vec<&str> =
-        lines.next().unwrap_or_default().trim_start_matches("# ").split(',').collect();
-    let row = |line: &str| {
-        let cells: Vec<&str> = line.split(',').collect();
-        let cell = |name: &str| {
-            columns
-                .iter()
-                .position(|header| *header == name)
-                .and_then(|at| cells.get(at))
-                .map(|cell| (*cell).to_string())
+    let Some(header) = lines.find_map(|line| line.strip_prefix("# ")) else { return Vec::new() };
+    lines.map(|line| header.split(separator).zip(line.split(separator)).collect()).collect()
+}
+
+/// Joins the outputs of `show servers state` and `show stat`.
+fn parse_servers(states: &str, statistics: &str) -> Vec<Server> {
+    let statistics: HashMap<_, _> = parse_table(statistics, ',')
+        .into_iter()
+        .filter_map(|row| Some(((*row.get("pxname")?, *row.get("svname")?), row)))
+        .collect();
+    let server = |row: &HashMap<&str, &str>| {
+        let (backend, name) = (*row.get("be_name")?, *row.get("srv_name")?);
+        let displayed = statistics.get(&(backend, name))?;
+        let number = |column: &str| row.get(column)?.parse::<u32>().ok();
+        let check = |column: &str| {
+            let flags = number(column).filter(|flags| flags & CHECK_CONFIGURED != 0)?;
+            Some(flags & CHECK_ENABLED != 0)
         };
-        let name = format!("{}/{}", cell("pxname")?, cell("svname")?);
         Some(Server {
-            name,
-            status: cell("status")?,
-            weight: cell("weight")?,
-            sessions: cell("scur")?,
+            name: format!("{backend}/{name}"),
+            state: match number("srv_admin_state")? {
+                flags if flags & FORCED_MAINTENANCE != 0 => State::Disabled,
+                flags if flags & FORCED_DRAIN != 0 => State::Drain,
+                _ => State::Enabled,
+            },
+            is_up: number("srv_op_state")? != STOPPED,
+            health_check: check("srv_check_state"),
+            agent_check: check("srv_agent_state"),
+            weight: row.get("srv_uweight")?.to_string(),
+            status: displayed.get("status")?.to_string(),
+            sessions: displayed.get("scur")?.to_string(),
         })
     };
-    lines.filter_map(row).collect()
+    parse_table(states, ' ').iter().filter_map(server).collect()
 }
 
 /// Converges one server's state, its health and agent checks, and its weight. Returns the command
@@ -184,15 +216,16 @@ fn converge_server(
         )?),
         None => None,
     };
-    let state_changes = server.state() != args.state;
-    let checks = checks_to_toggle(args, name, state_changes, host)?;
+    let state_changes = server.state != args.state;
+    let checks = checks_to_toggle(args, server, state_changes);
     let new_weight = weight.as_ref().filter(|weight| **weight != server.weight);
     if !state_changes && checks.is_empty() && new_weight.is_none() {
-        return Ok(None);
+        // On a retry, the server is enabled already but may still be down.
+        return wait_if_requested(args, name, host).map(|()| None);
     }
     let mut change = Change::new(Action::Update, Kind::HaproxyServer, name.as_str());
     if state_changes {
-        change = change.field("state", server.state().word(), args.state.word());
+        change = change.field("state", server.state.word(), args.state.word());
     }
     for check in checks.iter().filter(|_| !state_changes) {
         let state_name = |on: bool| if on { "enabled" } else { "disabled" };
@@ -212,6 +245,7 @@ fn converge_server(
         State::Drain => "DRAIN",
     };
     let planned = Value::map([
+        ("state", Value::str(args.state.word())),
         ("status", Value::str(status)),
         ("weight", Value::str(weight.as_ref().unwrap_or(&server.weight))),
     ]);
@@ -220,70 +254,50 @@ fn converge_server(
     host.perform_change(change, planned, |host| {
         if args.drain && args.state == State::Disabled && state_changes {
             send_command(args, &format!("set server {name} state drain"), host)?;
-            wait_for_server(args, name, host, "still has sessions", |server| {
-                server.sessions == "0"
-            })?;
+            wait_for_no_sessions(args, name, host)?;
         }
         reply = send_command(args, &line, host)?.trim().to_string();
-        let is_in_desired_state =
-            |server: &Server| server.state() == args.state && !server.status.starts_with("DOWN");
-        if args.wait || args.drain {
-            return wait_for_server(
-                args,
-                name,
-                host,
-                "is not in its new state",
-                is_in_desired_state,
-            );
+        let is_converged = |current: &Server| {
+            current.name == *name
+                && current.state == args.state
+                && new_weight.is_none_or(|weight| *weight == current.weight)
+        };
+        if !selected_servers(args, host)?.iter().any(is_converged) {
+            return Err(ModuleError::failed(format!(
+                "{name} did not converge: HAProxy replied: {reply}"
+            )));
         }
-        match selected_servers(args, host)?.iter().find(|current| current.name == *name) {
-            Some(current) if current.state() == args.state => Ok(()),
-            _ => Err(Failure::new(format!(
-                "{name} did not become {}: HAProxy replied: {reply}",
-                args.state.word()
-            ))
-            .into()),
-        }
+        wait_if_requested(args, name, host)
     })?;
     Ok(Some((line, reply)))
+}
+
+/// With `wait`, waits in an apply until the server's state has taken effect.
+fn wait_if_requested(args: &Args, name: &str, host: &mut Host) -> Result<(), ModuleError> {
+    match args.state {
+        _ if !args.wait || !host.is_live() => Ok(()),
+        State::Enabled => wait_for_server(args, name, host, "is not up", |server| server.is_up),
+        State::Drain if args.drain => wait_for_no_sessions(args, name, host),
+        State::Drain | State::Disabled => Ok(()),
+    }
+}
+
+fn wait_for_no_sessions(args: &Args, name: &str, host: &mut Host) -> Result<(), ModuleError> {
+    wait_for_server(args, name, host, "still has sessions", |server| server.sessions == "0")
 }
 
 /// Returns which of the requested checks, `agent` and `health`, must be toggled: all if the
 /// server's state changes (`state_changes`), otherwise those that disagree with its state. Empty
 /// for `drain`.
-fn checks_to_toggle(
-    args: &Args,
-    name: &str,
-    state_changes: bool,
-    host: &mut Host,
-) -> Result<Vec<&'static str>, ModuleError> {
-    let mut checks =
-        vec![("agent", "srv_agent_state", args.agent), ("health", "srv_check_state", args.health)];
-    checks.retain(|(_, _, is_requested)| *is_requested && args.state != State::Drain);
-    if !state_changes && !checks.is_empty() {
-        let table = send_command(args, "show servers state", host)?;
-        checks.retain(|(_, column, _)| {
-            is_check_enabled(&table, name, column)
-                .is_some_and(|on| on != (args.state == State::Enabled))
-        });
-    }
-    Ok(checks.into_iter().map(|(word, ..)| word).collect())
-}
-
-/// Returns whether a server's check is enabled, from the output of `show servers state`. Returns
-/// `None` if the check is not configured.
-fn is_check_enabled(table: &str, name: &str, column: &str) -> Option<bool> {
-    let columns: Vec<&str> =
-        table.lines().find_map(|line| line.strip_prefix("# "))?.split_whitespace().collect();
-    let index_of = |column: &str| columns.iter().position(|header| *header == column);
-    let (backend, server, state) = (index_of("be_name")?, index_of("srv_name")?, index_of(column)?);
-    let mut rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let row = rows.find(|row| {
-        name.split_once('/') == row.get(backend).copied().zip(row.get(server).copied())
-    })?;
-    // HAProxy's flags CHK_ST_CONFIGURED and CHK_ST_ENABLED.
-    let flags: u32 = row.get(state)?.parse().ok()?;
-    (flags & 2 != 0).then_some(flags & 4 != 0)
+fn checks_to_toggle(args: &Args, server: &Server, state_changes: bool) -> Vec<&'static str> {
+    let disagrees =
+        |is_on: Option<bool>| is_on.is_some_and(|on| on != (args.state == State::Enabled));
+    [("agent", args.agent, server.agent_check), ("health", args.health, server.health_check)]
+        .into_iter()
+        .filter(|(_, is_requested, _)| *is_requested && args.state != State::Drain)
+        .filter(|(_, _, is_on)| state_changes || disagrees(*is_on))
+        .map(|(word, ..)| word)
+        .collect()
 }
 
 /// Builds the `;`-separated socket commands that switch a server's checks, its state if
@@ -337,20 +351,26 @@ fn wait_for_server(
 /// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's
 /// `reply`, such as `5 (initial 10)`. A plain number is returned as it is.
 fn absolute_weight(weight: &str, reply: &str) -> Result<String, ModuleError> {
-    let Some(percent) = weight.strip_suffix('%') else { return Ok(weight.to_string()) };
+    let invalid = || {
+        ModuleError::failed(format!(
+            "weight: `{weight}` is neither a number from 0 to {MAX_WEIGHT} nor a percentage"
+        ))
+    };
+    let Some(percent) = weight.strip_suffix('%') else {
+        let number = weight.trim().parse::<u64>().ok().filter(|number| *number <= MAX_WEIGHT);
+        return number.map(|number| number.to_string()).ok_or_else(invalid);
+    };
+    let percent: u64 = percent.trim().parse().map_err(|_| invalid())?;
     let initial = reply
         .split_once("(initial ")
-        .and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok());
-    match (percent.trim().parse::<u64>(), initial) {
-        (Ok(percent), Some(initial)) if percent <= 100 => Ok((initial * percent / 100).to_string()),
-        (Ok(_), None) => Err(ModuleError::failed(format!(
-            "HAProxy did not report the server's weight: {}",
-            reply.trim()
-        ))),
-        _ => Err(ModuleError::failed(format!(
-            "weight: `{weight}` is not a percentage from 0% to 100%"
-        ))),
-    }
+        .and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok())
+        .ok_or_else(|| {
+            ModuleError::failed(format!(
+                "HAProxy did not report the server's weight: {}",
+                reply.trim()
+            ))
+        })?;
+    Ok((initial.saturating_mul(percent) / 100).min(MAX_WEIGHT).to_string())
 }
 
 #[cfg(test)]
@@ -358,32 +378,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tables_are_parsed_by_header() {
-        let text = "# pxname,svname,scur,status,weight,\nwww,web1,3,MAINT (via a/b),10,\nwww,BACKEND,0,UP,10,\n\n";
-        let servers = parse_stats(text);
+    fn flags_decide_the_state() {
+        let states = "1\n# be_name srv_name srv_op_state srv_admin_state srv_uweight srv_check_state srv_agent_state\n\
+            www down 0 8 10 6 18\nwww idle 2 0 0 0 0\nwww tracks 0 2 1 0 0\nwww off 0 5 1 0 0\n\n";
+        let statistics = "# pxname,svname,scur,status,\nwww,down,3,DOWN,\nwww,idle,0,DRAIN,\n\
+            www,tracks,0,MAINT (via www/off),\nwww,off,0,MAINT,\nwww,BACKEND,0,UP,\n\n";
+        let servers = parse_servers(states, statistics);
         assert_eq!(
-            (
-                servers.len(),
-                servers[0].name.as_str(),
-                servers[0].state(),
-                servers[0].sessions.as_str()
-            ),
-            (2, "www/web1", State::Disabled, "3")
+            Vec::from_iter(servers.iter().map(|server| server.state)),
+            [State::Drain, State::Enabled, State::Enabled, State::Disabled]
         );
-    }
-
-    #[test]
-    fn states_show_which_checks_are_enabled() {
-        let table = "1\n# be_id be_name srv_id srv_name srv_check_state srv_agent_state\n3 www 1 web1 6 18\n3 www 2 web2 0 0\n";
-        let of = |name: &str, column: &str| is_check_enabled(table, name, column);
+        let Server { is_up, health_check, agent_check, sessions, .. } = servers[0].clone();
         assert_eq!(
-            (of("www/web1", "srv_check_state"), of("www/web1", "srv_agent_state")),
-            (Some(true), Some(false))
+            (is_up, health_check, agent_check, &*sessions),
+            (false, Some(true), Some(false), "3")
         );
-        assert_eq!(
-            (of("www/web2", "srv_check_state"), of("www/web3", "srv_check_state")),
-            (None, None)
-        );
+        assert_eq!((servers[1].is_up, servers[1].health_check), (true, None));
     }
 
     #[test]
@@ -393,9 +403,8 @@ mod tests {
             (absolute_weight("50%", known).unwrap(), absolute_weight("7", known).unwrap()),
             ("5".into(), "7".into())
         );
-        assert!(
-            absolute_weight("500%", known).is_err()
-                && absolute_weight("50%", "No such server.").is_err()
-        );
+        assert_eq!(["200%", "9000%"].map(|it| absolute_weight(it, known).unwrap()), ["20", "256"]);
+        assert!(["257", "ten", "-5%"].iter().all(|it| absolute_weight(it, known).is_err()));
+        assert!(absolute_weight("50%", "No such server.").is_err());
     }
 }
