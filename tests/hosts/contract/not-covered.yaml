@@ -6,7 +6,7 @@ cloudflare_dns: needs a Cloudflare account; the API URL is not configurable
 consul_kv: Debian 12 has no Consul package
 docker_compose_v2: Debian 12 has no Compose plugin; `clusters::engines` tests it with conda-forge's
 ec2_metadata_facts: needs the metadata service of an EC2 instance; its address is not configurable
-helm: needs a Kubernetes cluster, and Debian 12 has no Helm package
+helm: needs a Kubernetes cluster, and Debian 12 has no Helm package; `clusters::helm` tests it with conda-forge's
 helm_repository: Debian 12 has no Helm package
 homebrew: Debian 12 has no Homebrew package, and Homebrew downloads its formulae from the internet
 homebrew_cask: needs macOS

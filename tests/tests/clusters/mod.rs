@@ -6,6 +6,7 @@ mod cometbft;
 mod engines;
 mod ethereum;
 mod geth;
+mod helm;
 mod jubatus;
 mod jubatus_client;
 mod kubernetes;

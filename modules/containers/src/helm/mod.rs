@@ -1,5 +1,6 @@
 //! Shared code for the modules that run the `helm` CLI.
 
+mod chart;
 pub mod release;
 pub mod repository;
 

@@ -1,6 +1,6 @@
 //! The `helm` module: manages Helm releases on a Kubernetes cluster.
 
-use super::{Helm, apply_change, with_command_output};
+use super::{Helm, apply_change, chart, with_command_output};
 use crate::arguments;
 use crate::kubernetes::config::ConnectionArgs;
 use contract::module;
@@ -10,7 +10,7 @@ use protocol::choices;
 use protocol::kind::Kind;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 const KIND: &str = Kind::HelmRelease.name();
 
@@ -159,7 +159,7 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
         return uninstall(args, host, helm, &name, &before);
     }
     let after = desired_state(args, host, helm, &before)?;
-    let command = install_command(args, helm, &before);
+    let mut command = install_command(args, helm, &before);
     let is_unchanged = |field: &str| before.get(field) == after.get(field);
     if is_unchanged("chart")
         && is_unchanged("values")
@@ -167,6 +167,10 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
     {
         let status = status_return_value(args, host, helm)?;
         return Ok(with_command_output(Outcome::new().with("status", status), &command, None));
+    }
+    // Helm 4 applies objects on the server, and refuses to replace them that way.
+    if command.argv.iter().any(|word| word == "--force") && !is_helm_3(host, helm)? {
+        command.argv.push("--server-side=false".into());
     }
     let action = if matches!(before, Value::Null) { Action::Create } else { Action::Update };
     let mut change = Change::new(action, Kind::HelmRelease, name);
@@ -190,6 +194,12 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
         None => outcome.with_unknown("status"),
     };
     Ok(with_command_output(outcome, &command, output))
+}
+
+fn is_helm_3(host: &mut Host, helm: &Helm) -> Result<bool, ModuleError> {
+    let output = host.query(&helm.command(["version", "--short"]))?;
+    let version = output.require_success("`helm version` failed")?.stdout_text();
+    Ok(version.trim_start_matches('v').starts_with("3."))
 }
 
 fn uninstall(
@@ -275,8 +285,8 @@ fn propagate_secrecy(args: &Args, values: Value) -> Value {
     if has_secret_input { values.into_secret() } else { values }
 }
 
-/// Returns the `chart`, `values` and `status` that the release should have, from
-/// `helm install --dry-run`. Updates the chart's dependencies first if asked.
+/// Returns the `chart`, `values` and `status` that the release should have.
+/// Updates the chart's dependencies first if asked.
 fn desired_state(
     args: &Args,
     host: &mut Host,
@@ -291,28 +301,11 @@ fn desired_state(
         };
         output.require_success("cannot fetch the chart's dependencies")?;
     }
-    let mut helm_args = vec!["install".to_string(), args.release_name.clone()];
-    helm_args.extend(chart_arguments(args));
-    helm_args.extend(["--dry-run", "--output", "json"].map(str::to_string));
-    // Use a temporary cache, so that the dry run's downloads are not kept.
-    let output = host.with_private_file("chart", b"", |host, path| {
-        let cache = path.parent().unwrap_or(Path::new("/tmp")).display().to_string();
-        let helm = helm.clone().with_env("HELM_CONTENT_CACHE", Some(cache));
-        host.query(&with_values(args, helm.command(helm_args)))
-    })?;
-    let output = output.require_success("`helm` cannot read the chart")?;
-    let text = output.stdout_text();
-    let json: serde_json::Value = serde_json::from_str(&text[text.find('{').unwrap_or(0)..])
-        .map_err(|e| {
-            ModuleError::failed(format!("the output of Helm's dry run is not JSON: {e}"))
-        })?;
-    let metadata = &json["chart"]["metadata"];
-    let label = format!(
-        "{}-{}",
-        metadata["name"].as_str().unwrap_or_default(),
-        metadata["version"].as_str().unwrap_or_default()
-    );
-    let mut values = values_or_empty(Value::from_json(&json["config"]));
+    let label = chart::label(host, helm, source_arguments(args))?;
+    let mut values = match value_arguments(args) {
+        options if options.is_empty() => Map::default().into(),
+        options => chart::merged_values(host, helm, options, values_input(args))?,
+    };
     if !args.reset_values && (args.reuse_values == Some(true) || args.reset_then_reuse_values) {
         values = merge_values(before.get("values").cloned().unwrap_or_default(), values);
     }
@@ -336,14 +329,25 @@ fn merge_values(base: Value, overrides: Value) -> Value {
     all.into()
 }
 
-/// Returns the `helm` arguments for the chart, its values, and how both are read.
-fn chart_arguments(args: &Args) -> Vec<String> {
+/// Returns the `helm` arguments that select and download the chart.
+fn source_arguments(args: &Args) -> Vec<String> {
     let mut helm_args: Vec<String> = args.chart_ref.iter().cloned().collect();
     let mut option = |name: &str, value: Option<&String>| {
         helm_args.extend(value.into_iter().flat_map(|v| [name.to_string(), v.clone()]))
     };
     option("--version", args.chart_version.as_ref());
     option("--repo", args.chart_repo_url.as_ref());
+    helm_args.extend(args.plain_http.then(|| "--plain-http".into()));
+    helm_args.extend(args.insecure_skip_tls_verify.then(|| "--insecure-skip-tls-verify".into()));
+    helm_args
+}
+
+/// Returns the `helm` arguments that set values.
+fn value_arguments(args: &Args) -> Vec<String> {
+    let mut helm_args = Vec::new();
+    let mut option = |name: &str, value: Option<&String>| {
+        helm_args.extend(value.into_iter().flat_map(|v| [name.to_string(), v.clone()]))
+    };
     args.values_files.iter().for_each(|file| option("--values", Some(file)));
     if !args.release_values.is_empty() {
         option("--values", Some(&"-".to_string()));
@@ -358,22 +362,13 @@ fn chart_arguments(args: &Args) -> Vec<String> {
         };
         option(set_flag, text("value").as_ref());
     }
-    for (enabled, name) in [
-        (args.skip_crds, "--skip-crds"),
-        (args.skip_schema_validation, "--skip-schema-validation"),
-        (args.plain_http, "--plain-http"),
-        (args.insecure_skip_tls_verify, "--insecure-skip-tls-verify"),
-    ] {
-        helm_args.extend(enabled.then(|| name.to_string()));
-    }
     helm_args
 }
 
-/// Passes `release_values` to the command on stdin, as they may be secret.
-fn with_values(args: &Args, command: Command) -> Command {
-    let stdin = (!args.release_values.is_empty())
-        .then(|| Value::from(args.release_values.clone()).reveal_deep().to_json_text());
-    Command { stdin: stdin.map(String::into_bytes), ..command }
+/// Returns `release_values` for Helm's stdin, as they may be secret.
+fn values_input(args: &Args) -> Option<Vec<u8>> {
+    let json = || Value::from(args.release_values.clone()).reveal_deep().to_json_text();
+    (!args.release_values.is_empty()).then(|| json().into_bytes())
 }
 
 /// Builds the `helm install` command, or `helm upgrade --install` if the release exists and
@@ -383,9 +378,12 @@ fn install_command(args: &Args, helm: &Helm, before: &Value) -> Command {
     let start: &[&str] = if is_new { &["install"] } else { &["upgrade", "--install"] };
     let mut helm_args: Vec<String> = start.iter().map(|word| word.to_string()).collect();
     helm_args.push(args.release_name.clone());
-    helm_args.extend(chart_arguments(args));
+    helm_args.extend(source_arguments(args));
+    helm_args.extend(value_arguments(args));
     let reuse = !args.reset_values && args.reuse_values == Some(true);
     for (enabled, name) in [
+        (args.skip_crds, "--skip-crds"),
+        (args.skip_schema_validation, "--skip-schema-validation"),
         (args.create_namespace, "--create-namespace"),
         (args.replace, "--replace"),
         (args.wait, "--wait"),
@@ -411,7 +409,7 @@ fn install_command(args: &Args, helm: &Helm, before: &Value) -> Command {
     ] {
         helm_args.extend(value.into_iter().flat_map(|value| [name.to_string(), value]));
     }
-    with_values(args, helm.command(helm_args))
+    Command { stdin: values_input(args), ..helm.command(helm_args) }
 }
 
 #[cfg(test)]
@@ -431,11 +429,9 @@ case "$1 $2" in
     else echo '[]'; fi ;;
   "get values") cat "$here/release" ;;
   "uninstall web") rm "$here/release" ;;
-  *" web"|"upgrade --install") values=$(cat)
-    case "$*" in
-      *--dry-run*) echo "{\"config\": $values, \"chart\": {\"metadata\": {\"name\": \"nginx\", \"version\": \"1.2\"}}}" ;;
-      *) printf %s "$values" >"$here/release" ;;
-    esac ;;
+  "show chart") printf 'name: nginx\nversion: "1.2"\n' ;;
+  "template values") echo "values: $(cat)" ;;
+  *" web"|"upgrade --install") cat >"$here/release" ;;
 esac
 "#;
 
@@ -498,8 +494,8 @@ esac
         });
         assert_eq!(
             line(chart, &there),
-            "helm install web nginx --repo https://charts --values /a --values /b --set a=1 --set-string b=1 --set-json c={} --set-file d=/d \
-             --skip-crds --skip-schema-validation --plain-http --insecure-skip-tls-verify --create-namespace --replace --no-hooks \
+            "helm install web nginx --repo https://charts --plain-http --insecure-skip-tls-verify --values /a --values /b --set a=1 --set-string b=1 --set-json c={} --set-file d=/d \
+             --skip-crds --skip-schema-validation --create-namespace --replace --no-hooks \
              --take-ownership --timeout 5m --post-renderer /render"
         );
         for (given, flag) in [
@@ -519,7 +515,7 @@ esac
     fn helm_receives_the_cluster_options() {
         let mut harness = ModuleHarness::new();
         // Log the mutating commands, with the settings passed in the environment.
-        let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) echo \"$HELM_KUBETOKEN $HELM_KUBEINSECURE_SKIP_TLS_VERIFY $*\" >>\"$0.said\" ;; esac\n";
+        let notes = "case \"$*\" in show*|template*|list*|get*) ;; *) echo \"$HELM_KUBETOKEN $HELM_KUBEINSECURE_SKIP_TLS_VERIFY $*\" >>\"$0.said\" ;; esac\n";
         harness.install_program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
         let mut output = |more: serde_json::Value| {
             let given = test_support::merge_arguments(
@@ -552,7 +548,7 @@ esac
     #[test]
     fn a_token_is_the_only_login() {
         let mut harness = ModuleHarness::new();
-        let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) for last; do :; done; cat \"$last\" >\"$0.config\" ;; esac\n";
+        let notes = "case \"$*\" in show*|template*|list*|get*) ;; *) for last; do :; done; cat \"$last\" >\"$0.config\" ;; esac\n";
         harness.install_program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
         harness.write(
             "config",
