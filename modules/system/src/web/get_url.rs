@@ -1,5 +1,6 @@
 //! The `get_url` module: downloads a file to the host.
 
+use super::download_origin::{self, Digests, Origin};
 use formats::calendar::civil_from_days;
 use formats::digest;
 use host::Host;
@@ -19,7 +20,8 @@ contract::arguments! {
         /// or the URL.
         dest: PathBuf,
         /// Download on every run, and replace the file if its content differs. If false, download
-        /// only if the remote file is newer or the local file does not match `checksum`.
+        /// only if the local file does not match `checksum`. Without a checksum, download if the
+        /// remote file is newer, or if the local file did not come from this URL.
         force: bool = false,
         /// Back up the existing file before replacing it.
         backup: bool = false,
@@ -118,6 +120,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let outcome = Outcome::new().with("url", without_credentials(&args.url));
     let mut http_request = build_request(args, &args.url);
+    let mut origin = Origin::Other;
     if let (Some(stat), false) = (&existing, args.force) {
         match &checksum {
             Some(wanted)
@@ -134,7 +137,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             // The checksum does not match, so download regardless of the file's age.
             Some(_) => {}
             None => {
-                http_request.headers.push(("If-Modified-Since".into(), http_date(stat.times.1)))
+                origin = download_origin::of_file(host, &args.dest, &args.url)?;
+                if origin != Origin::Other {
+                    http_request
+                        .headers
+                        .push(("If-Modified-Since".into(), http_date(stat.times.1)));
+                }
             }
         }
     }
@@ -146,6 +154,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         response => response.map_err(|error| no_response_error(error, args))?,
     };
     if response.status == Some(304) {
+        if origin == Origin::UnknownText {
+            warn_if_different(args, host)?;
+        }
         return keep_existing_file(
             args,
             host,
@@ -162,6 +173,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let dest =
         if dest_is_directory { args.dest.join(file_name(&response)) } else { args.dest.clone() };
     save_download(args, host, response, dest, outcome, started_at)
+}
+
+/// Warns if a file that is kept for its age is not what the URL serves.
+fn warn_if_different(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
+    let response = host.fetch(&build_request(args, &args.url))?;
+    if response.status == Some(200)
+        && host.files().digest(&args.dest, "sha1")? != digest::hex("sha1", &response.body)
+    {
+        host.warn(format!(
+            "{} differs from {}, but is newer and may have been edited; to replace it, set `checksum` or `force: true`",
+            args.dest.display(),
+            without_credentials(&args.url)
+        ));
+    }
+    Ok(())
 }
 
 /// Records that the file will be created, with unknown checksums and size, in a plan that cannot
@@ -242,6 +268,7 @@ fn keep_existing_file(
     started_at: Instant,
 ) -> Result<Outcome, ModuleError> {
     host.files().converge(&args.dest, &args.desired())?;
+    download_origin::note(host, &args.dest, &args.url, &Digests::default())?;
     let outcome = outcome
         .with("dest", args.dest.display().to_string())
         .with("elapsed", started_at.elapsed().as_secs());
@@ -261,6 +288,7 @@ fn save_download(
         Some(_) => host.files().digest(&dest, "sha1")?,
         None => None,
     };
+    let after = digest::hex("sha1", &response.body);
     let outcome = outcome
         .with(
             "msg",
@@ -273,12 +301,12 @@ fn save_download(
         )
         .with("status_code", response.status.map(i64::from))
         .with("checksum_dest", before.clone())
-        .with("checksum_src", digest::hex("sha1", &response.body))
+        .with("checksum_src", after.clone())
         .with("md5sum", digest::hex("md5", &response.body))
         .with("dest", dest.display().to_string())
         .with("elapsed", started_at.elapsed().as_secs());
     // Keep a symlink if its target already has this content; otherwise replace it with the file.
-    let follow = before == digest::hex("sha1", &response.body);
+    let follow = before == after;
     let backup_path = host.write_file(
         &dest,
         Content::of(response.body),
@@ -286,6 +314,8 @@ fn save_download(
         args.backup,
         None,
     )?;
+    let digests = Digests { before: before.as_deref(), after: after.as_deref() };
+    download_origin::note(host, &dest, &args.url, &digests)?;
     let outcome = host.with_backup_file(outcome, backup_path);
     host.with_path_info(&dest, outcome)
 }
@@ -381,7 +411,7 @@ impl Checksum {
         } else {
             source.rsplit('/').next().unwrap_or(source).to_string()
         };
-        match find_digest(&String::from_utf8_lossy(list), &name) {
+        match find_digest(&String::from_utf8_lossy(list), algorithm, source, &name) {
             Some(hex) => Checksum::parse(&format!("{algorithm}:{hex}")),
             None => Err(ModuleError::failed(format!(
                 "{} contains no checksum for {name:?}",
@@ -401,26 +431,34 @@ impl Checksum {
     }
 }
 
-/// Looks up a file's digest in a checksum file in `sha256sum` format. A file that holds only one
-/// digest needs no file name.
-fn find_digest(text: &str, name: &str) -> Option<String> {
-    let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
-    if let [only] = lines.as_slice()
-        && only.split_whitespace().count() == 1
-    {
-        return Some(only.trim().to_string());
-    }
-    lines.iter().find_map(|line| {
+/// Looks up the digest of the file `name` from the URL or path `source`, in a checksum file in
+/// `sha256sum` format. A file that holds only one digest needs no file name.
+fn find_digest(text: &str, algorithm: &str, source: &str, name: &str) -> Option<String> {
+    fn parse(line: &str) -> (&str, &str) {
         // The format of the BSDs and of `sha256sum --tag`: `SHA256 (file) = digest`.
         if let Some((_, rest)) = line.split_once(" (")
             && let Some((file, digest)) = rest.split_once(") = ")
         {
-            return (file == name).then(|| digest.trim().to_string());
+            return (digest.trim(), file);
         }
-        let (digest, file) = line.split_once(char::is_whitespace)?;
-        let file = file.trim().trim_start_matches('*').trim_start_matches("./");
-        (file == name || file.rsplit('/').next() == Some(name)).then(|| digest.to_string())
-    })
+        let (digest, file) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
+        (digest, file.trim().trim_start_matches('*').trim_start_matches("./"))
+    }
+    let entries: Vec<_> =
+        text.lines().map(str::trim).filter(|line| !line.is_empty()).map(parse).collect();
+    // `sha256sum` names its standard input `-`.
+    if let [(digest, "" | "-")] = entries.as_slice() {
+        return Some(digest.to_string());
+    }
+    let length = digest::hex(algorithm, b"").map(|hex| hex.len());
+    let source = source.split(['?', '#']).next().unwrap_or(source);
+    // A list may have several algorithms, and one name in several directories.
+    let fit = |(digest, file): &(&str, &str)| {
+        let common_parts = file.rsplit('/').zip(source.rsplit('/')).take_while(|(a, b)| a == b);
+        (Some(digest.len()) == length, common_parts.count(), *file == name)
+    };
+    let named = entries.into_iter().rev().filter(|(_, file)| file.rsplit('/').next() == Some(name));
+    named.max_by_key(fit).map(|(digest, _)| digest.to_string())
 }
 
 /// Formats a time as an HTTP date, such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110, section
@@ -452,6 +490,12 @@ mod tests {
 
     #[test]
     fn digests_in_lists() {
+        let find_in = |list: &str, source: &str| find_digest(list, "md5", source, "f");
+        assert_eq!(find_in("1  arm/f\n2  x86/f\n", "http://h/x86/f?a=b").as_deref(), Some("2"));
+        assert_eq!(find_in("3  -\n", "/f").as_deref(), Some("3"));
+        let md5 = "4".repeat(32);
+        assert_eq!(find_in(&format!("SHA1 (f) = 1\nMD5 (f) = {md5}\n"), "/f"), Some(md5));
+        let find_digest = |list: &str, name: &str| find_digest(list, "md5", name, name);
         let list = "aa  ./other\nbb *dir/file.tgz\n";
         assert_eq!(find_digest(list, "file.tgz").as_deref(), Some("bb"));
         let tagged = "SHA256 (a b.tgz) = 11\nSHA256 (file.tgz) = 22.\n";

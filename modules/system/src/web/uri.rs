@@ -1,5 +1,6 @@
 //! The `uri` module: sends HTTP requests.
 
+use crate::web::download_origin::{self, Digests, Origin};
 use crate::web::get_url::{MAX_DOWNLOAD_TIME, file_name, http_date};
 use base64::Engine;
 use formats::digest;
@@ -255,6 +256,7 @@ fn build_request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
     } else if let Some(dest) = &args.dest
         && let Some(stat) =
             host.files().stat_followed(dest)?.filter(|stat| stat.kind == FileKind::File)
+        && download_origin::of_file(host, dest, &args.url)? != Origin::Other
     {
         headers.push(("If-Modified-Since".into(), http_date(stat.times.1)));
     }
@@ -503,9 +505,11 @@ fn save_to_dest(
     response: Response,
     outcome: Outcome,
 ) -> Result<Outcome, ModuleError> {
-    let Some(dest) = args.dest.as_ref().filter(|_| response.status != Some(304)) else {
+    let Some(dest) = &args.dest else { return Ok(outcome) };
+    if response.status == Some(304) {
+        download_origin::note(host, dest, &args.url, &Digests::default())?;
         return Ok(outcome);
-    };
+    }
     let dest_is_directory =
         host.files().stat_followed(dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
     let path = if dest_is_directory { dest.join(file_name(&response)) } else { dest.clone() };
@@ -517,8 +521,12 @@ fn save_to_dest(
         return Err(failure.hint("create the directory first with `file: state=directory`").into());
     }
     // As with `get_url`, a symlink is replaced unless its target has the same content.
-    let follow = host.files().stat_followed(&path)?.is_some()
-        && host.files().digest(&path, "sha1")? == digest::hex("sha1", &response.body);
+    let before = match host.files().stat_followed(&path)? {
+        Some(_) => host.files().digest(&path, "sha1")?,
+        None => None,
+    };
+    let after = digest::hex("sha1", &response.body);
+    let follow = before == after;
     host.write_file(
         &path,
         Content::of(response.body),
@@ -526,6 +534,8 @@ fn save_to_dest(
         false,
         None,
     )?;
+    let digests = Digests { before: before.as_deref(), after: after.as_deref() };
+    download_origin::note(host, &path, &args.url, &digests)?;
     host.with_path_info(&path, outcome.with("path", path.display().to_string()))
 }
 
