@@ -376,7 +376,7 @@ fn valid_but_unintended_constructs_are_reported() {
        4 |     - file: {path: "/srv/{{ inventory_hostname }}", state: foldr}
          |                                                            ^^^^^
 
-    warning: `mode: 644` is a decimal number, so the mode is 1204
+    warning: `mode: 644` is a decimal number, which Ansible reads as the mode 1204
       --> site.yaml:5:46
        5 |     - copy: {content: x, dest: /srv/x, mode: 644}
          |                                              ^^^

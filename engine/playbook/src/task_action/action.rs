@@ -8,7 +8,7 @@ use crate::controller_actions::{self, Trait};
 use crate::key_value::{Unbalanced, WordLocator};
 use crate::keywords::{describe_type, is_template};
 use crate::reader::Reader;
-use crate::task_action::file_mode::decimal_mode_warning;
+use crate::task_action::file_mode::{decimal_mode_warning, unambiguous_mode};
 use crate::{Action, Vars, key_value, library};
 use language::diagnostic::{Diagnostic, Result};
 use language::source::{Source, SourceLocation};
@@ -234,7 +234,8 @@ impl Reader<'_> {
                     decimal_mode_warning(&action.module, name, value)
                         .into_iter()
                         .for_each(|warning| self.files.warn(warning));
-                    set_argument(&mut action.args, name, value.clone());
+                    let mode = unambiguous_mode(&action.module, name, value);
+                    set_argument(&mut action.args, name, mode.unwrap_or_else(|| value.clone()));
                 }
                 None => self.error(
                     Diagnostic::input(format!(

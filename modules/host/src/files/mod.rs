@@ -183,6 +183,13 @@ impl Content {
 pub enum Mode {
     /// Exactly these bits.
     Bits(u32),
+    /// A number such as `660`, whose digits are meant as octal but which YAML reads as decimal.
+    Decimal {
+        /// The bits that the digits mean.
+        meant: u32,
+        /// The bits that Ansible sets. A path that already has them keeps them.
+        number: u32,
+    },
     /// A symbolic mode such as `u+x,g-w,o=`, applied to the existing permissions.
     Symbolic(String),
 }
@@ -191,7 +198,7 @@ impl Mode {
     /// Formats the mode as a task would write it: `0644`, or the symbolic text.
     pub fn to_text(&self) -> String {
         match self {
-            Mode::Bits(bits) => format!("{bits:04o}"),
+            Mode::Bits(bits) | Mode::Decimal { meant: bits, .. } => format!("{bits:04o}"),
             Mode::Symbolic(text) => text.clone(),
         }
     }

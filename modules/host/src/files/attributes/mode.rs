@@ -1,8 +1,11 @@
 //! Parses and applies octal and symbolic file modes as Ansible does.
 
+use crate::Host;
 use crate::files::Mode;
 use protocol::arguments::{ArgumentType, FromValue};
+use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
+use std::path::Path;
 
 impl FromValue for Mode {
     const KIND: ArgumentType = ArgumentType::of("mode");
@@ -11,7 +14,9 @@ impl FromValue for Mode {
         let value = value.reveal();
         let bits = |n: i64| u32::try_from(n).ok().filter(|bits| *bits <= 0o7777).map(Mode::Bits);
         let mode = match value {
-            Value::Int(n) => bits(*n),
+            Value::Int(n) => {
+                u32::try_from(*n).ok().and_then(Mode::from_decimal).or_else(|| bits(*n))
+            }
             Value::Str(text) => {
                 let text = text.trim();
                 let octal = text.strip_prefix("0o").unwrap_or(text);
@@ -41,12 +46,54 @@ impl FromValue for Mode {
     }
 }
 
+/// Returns true if the owner can read, and neither the group nor others have more permissions than
+/// the class before them.
+fn is_usual(bits: u32) -> bool {
+    let (owner, group, others) = (bits >> 6 & 7, bits >> 3 & 7, bits & 7);
+    owner & 4 != 0 && group & !owner == 0 && others & !group == 0
+}
+
 impl Mode {
+    /// Recognises a mode that lacks its leading zero. Only the number is known here, not how it was
+    /// written, so its digits must be a usual mode while the number itself is not.
+    pub fn from_decimal(number: u32) -> Option<Mode> {
+        let meant =
+            u32::from_str_radix(&number.to_string(), 8).ok().filter(|bits| *bits <= 0o7777)?;
+        // These are also 0620 and 0764, which are rare.
+        let is_likely_mistake = !is_usual(number) || matches!(number, 400 | 500);
+        (is_usual(meant) && is_likely_mistake).then_some(Mode::Decimal { meant, number })
+    }
+
+    /// Fails if both readings of a decimal mode are usual, and the path, whose mode is `current`,
+    /// has neither. Warns if the path keeps the bits that nobody meant.
+    pub(in crate::files) fn check_decimal(
+        &self,
+        path: &Path,
+        current: Option<u32>,
+        host: &mut Host,
+    ) -> Result<(), ModuleError> {
+        let Mode::Decimal { meant, number } = *self else { return Ok(()) };
+        let hint = format!("write the mode in quotes: \"{meant:04o}\"");
+        if current == Some(number) {
+            let path = path.display();
+            host.warn(format!(
+                "{path} keeps the mode {number:04o}, which is the decimal number {number}; {hint}"
+            ));
+        } else if is_usual(number) && current != Some(meant) {
+            let failure =
+                Failure::new(format!("the mode {number} may mean {meant:04o} or {number:04o}"));
+            return Err(failure.hint(format!("{hint} or \"{number:04o}\"")).into());
+        }
+        Ok(())
+    }
+
     /// Returns the permission bits that result from applying this mode to `current`, as `chmod`
     /// would.
     pub fn apply(&self, current: u32, is_directory: bool, umask: u32) -> u32 {
         match self {
             Mode::Bits(bits) => *bits,
+            Mode::Decimal { number, .. } if current & 0o7777 == *number => *number,
+            Mode::Decimal { meant, .. } => *meant,
             Mode::Symbolic(text) => {
                 let apply = |mode, clause: &Clause<'_>| clause.apply(mode, is_directory, umask);
                 parse_clauses(text).unwrap_or_default().iter().fold(current & 0o7777, apply)
@@ -178,5 +225,26 @@ mod tests {
             let got = mode.apply(before, directory, 0o022);
             assert_eq!(got, after, "{text} on {before:o}: {got:o}, not {after:o}");
         }
+    }
+
+    #[test]
+    fn only_a_missing_zero_is_read_as_octal() {
+        let applied = |number: u32, current| {
+            Mode::from_value(&Value::Int(number.into())).unwrap().apply(current, false, 0o022)
+        };
+        assert_eq!(
+            [660, 644, 777, 1777, 4755].map(|it| applied(it, 0o600)),
+            [0o660, 0o644, 0o777, 0o1777, 0o4755]
+        );
+        assert_eq!(applied(660, 660), 660);
+        // Of the usual modes, and of some that are less so, only two look like a mistake.
+        let modes =
+            (0..=0o777).filter(|bits| is_usual(*bits)).chain([0, 0o111, 0o200, 0o705, 0o730]);
+        let special = [
+            0o1777, 0o1770, 0o1733, 0o1730, 0o2775, 0o2755, 0o2750, 0o3775, 0o4755, 0o4711, 0o6755,
+        ];
+        let misread: Vec<u32> =
+            modes.chain(special).filter(|bits| applied(*bits, 0o1) != *bits).collect();
+        assert_eq!(misread, [0o620, 0o764]);
     }
 }

@@ -23,9 +23,12 @@ impl Files<'_> {
     ) -> Result<Attributes, ModuleError> {
         let is_directory = kind == FileKind::Directory;
         let umask = system::umask();
+        if let Some(mode) = desired.mode.as_ref().filter(|_| kind != FileKind::Link) {
+            mode.check_decimal(resolved, before.map(|stat| stat.mode & 0o7777), self.host)?;
+        }
         let mut base_mode = match (before, &desired.mode) {
             (Some(stat), _) => stat.mode,
-            (None, Some(Mode::Bits(_))) => 0,
+            (None, Some(Mode::Bits(_) | Mode::Decimal { .. })) => 0,
             (None, _) => self.default_mode(resolved, kind),
         };
         let (effective_uid, effective_gid) =

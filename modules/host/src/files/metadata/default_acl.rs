@@ -65,7 +65,7 @@ impl Files<'_> {
         kind: FileKind,
         mode: Option<&Mode>,
     ) -> Option<String> {
-        if matches!(mode, Some(Mode::Bits(_))) || !self.inherits_mode(kind) {
+        if matches!(mode, Some(Mode::Bits(_) | Mode::Decimal { .. })) || !self.inherits_mode(kind) {
             return None;
         }
         let overlay = &self.host.overlay;

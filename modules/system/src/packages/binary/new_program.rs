@@ -60,7 +60,7 @@ impl NewProgram<'_> {
     ) -> Result<(), ModuleError> {
         // A JAR file or a plugin is loaded by another program.
         if version.is_none()
-            && matches!(self.desired.mode, Some(Mode::Bits(bits)) if bits & 0o111 == 0)
+            && matches!(self.desired.mode, Some(Mode::Bits(bits) | Mode::Decimal { meant: bits, .. }) if bits & 0o111 == 0)
         {
             return Ok(());
         }
