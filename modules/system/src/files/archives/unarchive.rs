@@ -2,16 +2,18 @@
 
 mod name_pattern;
 mod options;
+mod ownership;
 mod selection;
 mod transform;
 
-use crate::files::archives::archive::{Kind, Member, Owner, Unpacked, unpack_with_names};
+use crate::files::archives::archive::{Kind, Member, Unpacked, unpack_with_names};
 use host::Host;
 use host::clients::http::{Request, without_credentials};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, Creation, DesiredPath, Entry, FileKind, Mode};
 use host::ledger::{Marker, Recovery};
 use options::Options;
+use ownership::OwnerRules;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::collections::{BTreeSet, HashSet};
@@ -43,8 +45,8 @@ contract::arguments! {
         /// Options of tar or unzip, and names of members. Supported are `--strip-components`,
         /// `--transform`, `--one-top-level`, `--exclude`, `--add-file`, `--wildcards` and the other
         /// matching options, `--skip-old-files`, `--keep-newer-files`, `--keep-directory-symlink`,
-        /// `--no-overwrite-dir`, `--no-same-owner`, `--no-same-permissions`, `--numeric-owner` and
-        /// `--touch`; for zip, `-j`, `-n` and `-C`.
+        /// `--no-overwrite-dir`, `--same-owner`, `--no-same-owner`, `--no-same-permissions`,
+        /// `--numeric-owner` and `--touch`; for zip, `-j`, `-n` and `-C`.
         extra_opts: Vec<String> = Vec::new(),
         /// If false, do not verify the server's TLS certificate (insecure).
         validate_certs: bool = true,
@@ -76,7 +78,10 @@ contract::module! {
     ],
     resources: |task| task.resources(Kind::Directory, "{dest}").updated(),
     doc: "Extracts a tar or zip archive into a directory. Only files that differ are written, and sparse files stay sparse. \
-          gzip, xz and zstd are built in. For bzip2, lz4, lzip and lzop, the host needs that program.",
+          gzip, xz and zstd are built in. For bzip2, lz4, lzip and lzop, the host needs that program.\n\n\
+          For root, a member gets its owner and group from the archive if the host has accounts with those names, \
+          and an existing directory keeps its own. To use the archive's IDs as tar does, add `--same-owner` or \
+          `--numeric-owner` to `extra_opts`.",
     examples: [r#"{"src": "/nowhere.tar.gz", "dest": "/scratch", "remote_src": true, "creates": "/etc/passwd"}"#],
 }
 
@@ -129,13 +134,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     )?;
     let names: Vec<Value> =
         members.iter().map(|member| Value::str(listed_member_name(member))).collect();
-    // Unlike tar, unzip does not apply the archive's mode to an existing directory.
     let mut existing_directories = HashSet::new();
-    for member in members.iter().filter(|member| is_zip && member.kind == Kind::Directory) {
-        if host.files().stat_followed(&args.dest.join(&member.path))?.is_some() {
+    for member in members.iter().filter(|member| member.kind == Kind::Directory) {
+        let path = args.dest.join(&member.path);
+        let follows_links = is_zip || options.keep_directory_symlinks;
+        let stat = if follows_links {
+            host.files().stat_followed(&path)?
+        } else {
+            host.files().stat(&path)?
+        };
+        if stat.is_some_and(|stat| stat.kind == FileKind::Directory) {
             existing_directories.insert(member.path.clone());
         }
     }
+    let owners = OwnerRules::new(&members, &options);
     let top_directories = unlisted_top_directories(&members);
     // Only tar with `--same-permissions`, or the task's mode, clears a directory's setgid bit.
     host.desired_metadata().keeps_setgid = (is_zip || options.apply_umask)
@@ -148,8 +160,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         {
             remove_blocking_link(&args.dest.join(&member.path), host)?;
         }
-        let ignores_archive_mode = existing_directories.contains(&member.path);
-        extract_member(args, host, member, &options, ignores_archive_mode)?;
+        let is_existing_directory = existing_directories.contains(&member.path);
+        extract_member(args, host, member, &options, &owners, is_existing_directory)?;
     }
     let has_attributes = args.owner.is_some()
         || args.group.is_some()
@@ -253,7 +265,8 @@ fn extract_member(
     host: &mut Host,
     member: Member,
     options: &Options,
-    ignores_archive_mode: bool,
+    owners: &OwnerRules,
+    is_existing_directory: bool,
 ) -> Result<(), ModuleError> {
     let path = args.dest.join(&member.path);
     let keeps_existing = options.skip_existing
@@ -271,19 +284,17 @@ fn extract_member(
     // Only directories follow symlinks, as a zip archive's directories may.
     let mut desired =
         DesiredPath { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
-    if let Some(owner) = member
-        .owner
-        .as_ref()
-        .filter(|_| !options.ignore_owner && rustix::process::geteuid().is_root())
-    {
-        inherit_owner(host, &mut desired, owner, options.numeric_owner)?;
-    }
-    if !ignores_archive_mode && !matches!(member.kind, Kind::Link(_)) {
+    let cleared_bits = owners.apply(host, &path, &member, is_existing_directory, &mut desired)?;
+    // Unlike tar, unzip does not apply the archive's mode to an existing directory.
+    let ignores_archive_mode = is_existing_directory && options.is_zip;
+    // A decimal mode depends on the file's current mode, not on the archive's.
+    let is_decimal = matches!(desired.mode, Some(Mode::Decimal { .. }));
+    if !ignores_archive_mode && !is_decimal && !matches!(member.kind, Kind::Link(_)) {
         // A symbolic mode is applied on top of the mode in the archive.
         let archive_mode = if options.apply_umask {
             member.mode & 0o777 & !host::files::umask()
         } else {
-            member.mode
+            member.mode & !cleared_bits
         };
         let bits = desired
             .mode
@@ -316,29 +327,6 @@ fn extract_member(
         )?;
     }
     host.files().converge(&path, &desired)?;
-    Ok(())
-}
-
-/// Copies the owner and group from the archive, unless the task sets them. Uses the name if it
-/// exists on the host and `is_numeric` is false, otherwise the numeric ID.
-fn inherit_owner(
-    host: &mut Host,
-    desired: &mut DesiredPath,
-    owner: &Owner,
-    is_numeric: bool,
-) -> Result<(), ModuleError> {
-    if desired.owner.is_none() {
-        let use_name = !is_numeric
-            && !owner.user.is_empty()
-            && host.account_lookup().user_id(&owner.user)?.is_some();
-        desired.owner = Some(if use_name { owner.user.clone() } else { owner.uid.to_string() });
-    }
-    if desired.group.is_none() {
-        let use_name = !is_numeric
-            && !owner.group.is_empty()
-            && host.account_lookup().group_id(&owner.group)?.is_some();
-        desired.group = Some(if use_name { owner.group.clone() } else { owner.gid.to_string() });
-    }
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use protocol::outcome::{Failure, ModuleError};
 
 /// Options that only affect output or compression, or that request the default behaviour.
 const IGNORED_OPTIONS: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --bzip2 --zstd --lzip --lzop -Z -S --sparse -a --auto-compress -x --extract --overwrite \
-    --same-owner --show-transformed-names --show-stored-names --overwrite-dir --no-acls \
+    --show-transformed-names --show-stored-names --overwrite-dir --no-acls \
     --no-xattrs --no-selinux --delay-directory-restore --force-local";
 
 /// Options that take a value. tar ignores `--owner`, `--group` and `--mode` when it extracts. The
@@ -34,9 +34,11 @@ pub(super) struct Options {
     pub(super) keep_directory_symlinks: bool,
     pub(super) keep_directory_attributes: bool,
     pub(super) ignore_owner: bool,
+    pub(super) same_owner: bool,
     pub(super) numeric_owner: bool,
     pub(super) apply_umask: bool,
     pub(super) ignore_times: bool,
+    pub(super) is_zip: bool,
 }
 
 impl Options {
@@ -48,7 +50,7 @@ impl Options {
     ) -> Result<Options, ModuleError> {
         // tar keeps an archive's permissions only for root.
         let apply_umask = !is_zip && !rustix::process::geteuid().is_root();
-        let mut options = Options { apply_umask, ..Options::default() };
+        let mut options = Options { apply_umask, is_zip, ..Options::default() };
         let mut words = extra_opts
             .iter()
             .flat_map(|option| split_words(option))
@@ -122,6 +124,7 @@ impl Options {
             ("--keep-directory-symlink", _) => self.keep_directory_symlinks = true,
             ("--no-overwrite-dir", _) => self.keep_directory_attributes = true,
             ("--no-same-owner" | "-o", _) => self.ignore_owner = true,
+            ("--same-owner", _) => self.same_owner = true,
             ("--numeric-owner", _) => self.numeric_owner = true,
             ("--no-same-permissions", _) => self.apply_umask = true,
             ("-p" | "--preserve-permissions" | "--same-permissions", _) => self.apply_umask = false,
