@@ -160,30 +160,69 @@ pub(crate) fn parse_mountinfo(text: &str) -> Vec<ActiveMount> {
     text.lines().filter_map(mounted).collect()
 }
 
-/// Replaces the line for the same mount, or appends a new one. If `is_present` is false, removes it
-/// instead. Comments, blank lines and the lines of other mounts are preserved.
+/// Returns the lines for the mount point of `wanted` that are its own, with their indexes. A mount
+/// point can have several entries, such as alternatives with `noauto`; those that resemble `wanted`
+/// less than others belong to somebody else.
+fn own_entries(lines: &Lines, wanted: &FstabEntry, aliases: &[String]) -> Vec<(usize, FstabEntry)> {
+    let entries =
+        lines.texts().enumerate().filter_map(|(at, text)| Some((at, FstabEntry::parse(text)?)));
+    let mut entries: Vec<_> =
+        entries.filter(|(_, line)| line.is_same_mount(wanted, aliases)).collect();
+    if entries.len() > 1 {
+        let resemblance = |line: &FstabEntry| {
+            let same_source = line.has_same_source(wanted);
+            (
+                same_source,
+                same_source && line.fstype == wanted.fstype,
+                same_source && line.options == wanted.options,
+            )
+        };
+        let best = entries.iter().map(|(_, line)| resemblance(line)).max();
+        entries.retain(|(_, line)| Some(resemblance(line)) == best);
+    }
+    entries
+}
+
+/// Replaces the line for the same mount, or appends a new one. If `is_present` is false, removes all
+/// lines for the mount point instead. Other lines are preserved.
 fn edit_fstab(
     lines: &mut Lines,
     wanted: &FstabEntry,
     aliases: &[String],
     is_present: bool,
 ) -> Result<(), ModuleError> {
-    let (mut is_written, mut at) = (false, 0);
-    while let Some(text) = lines.text(at) {
-        match FstabEntry::parse(text).filter(|line| line.is_same_mount(wanted, aliases)) {
-            None => at += 1,
-            Some(found) if is_present && !is_written => {
-                // Leave an equivalent line as it is formatted.
-                let path = if aliases.contains(&found.path) { &found.path } else { &wanted.path };
-                if found != (FstabEntry { path: path.clone(), ..wanted.clone() }) {
-                    lines.set(at, &wanted.to_line()?)?;
-                }
-                (is_written, at) = (true, at + 1);
-            }
-            Some(_) => lines.remove(at),
-        }
+    if !is_present {
+        lines.retain(|text| {
+            !FstabEntry::parse(text).is_some_and(|line| line.is_same_mount(wanted, aliases))
+        });
+        return Ok(());
     }
-    if is_present && !is_written { lines.push(&wanted.to_line()?) } else { Ok(()) }
+    let entries = own_entries(lines, wanted, aliases);
+    let Some(((at, found), duplicates)) = entries.split_first() else {
+        return lines.push(&wanted.to_line()?);
+    };
+    // Leave an equivalent line as it is formatted.
+    let is_equivalent = |line: &FstabEntry| {
+        let path = if aliases.contains(&line.path) { &line.path } else { &wanted.path };
+        *line == FstabEntry { path: path.clone(), ..wanted.clone() }
+    };
+    if entries.iter().any(|(_, line)| is_equivalent(line)) {
+        return Ok(());
+    }
+    if duplicates
+        .iter()
+        .any(|(_, line)| *line != FstabEntry { path: line.path.clone(), ..found.clone() })
+    {
+        let failure = Failure::new(format!(
+            "fstab has several entries for {}, and it is unclear which one the task replaces",
+            wanted.path
+        ));
+        return Err(failure
+            .hint("remove the outdated entry, or all of them with `state: absent_from_fstab`")
+            .into());
+    }
+    duplicates.iter().rev().for_each(|(at, _)| lines.remove(*at));
+    lines.set(*at, &wanted.to_line()?)
 }
 
 impl Mounts<'_> {
@@ -210,7 +249,7 @@ impl Mounts<'_> {
         Ok(table.into_iter().rev().find(|m| Path::new(&m.path) == real))
     }
 
-    /// Returns the first line in fstab that describes the same mount as `wanted`.
+    /// Returns the line in fstab that describes the same mount as `wanted`.
     pub(crate) fn find_fstab_entry(
         &mut self,
         fstab: &Path,
@@ -218,8 +257,19 @@ impl Mounts<'_> {
     ) -> Result<Option<FstabEntry>, ModuleError> {
         let text = encoding::decode_lossless(&self.host.files().read(fstab)?.unwrap_or_default());
         let aliases = self.aliases_in_fstab(&text, &wanted.path);
-        let mut entries = text.lines().filter_map(FstabEntry::parse);
-        Ok(entries.find(|line| line.is_same_mount(wanted, &aliases)))
+        Ok(own_entries(&Lines::parse(&text), wanted, &aliases)
+            .into_iter()
+            .next()
+            .map(|(_, line)| line))
+    }
+
+    /// Returns true if fstab has other entries for the mount point than the line's own.
+    fn has_other_entries(&mut self, fstab: &Path, line: &FstabEntry) -> Result<bool, ModuleError> {
+        let lines = self.host.read_lines(fstab)?;
+        let aliases = self.aliases_in_fstab(&lines.to_text(), &line.path);
+        let entries = lines.texts().filter_map(FstabEntry::parse);
+        let count = entries.filter(|entry| entry.is_same_mount(line, &aliases)).count();
+        Ok(count > own_entries(&lines, line, &aliases).len())
     }
 
     /// Returns the mount points in the `text` of fstab that are other names for `path`, as through
@@ -261,12 +311,14 @@ impl Mounts<'_> {
         }
         let backup_path =
             if backup && before.is_some() { Some(self.host.files().backup(fstab)?) } else { None };
-        let desired = DesiredPath {
-            entry: Some(Entry::File(Content::of(after.to_bytes()))),
-            follow: true,
-            ..DesiredPath::default()
-        };
-        Ok((self.host.files().converge(fstab, &desired)?, backup_path))
+        Ok((self.write_fstab(fstab, &after)?, backup_path))
+    }
+
+    fn write_fstab(&mut self, fstab: &Path, lines: &Lines) -> Result<bool, ModuleError> {
+        let entry = Some(Entry::File(Content::of(lines.to_bytes())));
+        self.host
+            .files()
+            .converge(fstab, &DesiredPath { entry, follow: true, ..DesiredPath::default() })
     }
 
     /// Mounts the entry `line`, through the file `fstab` if one is given, replacing a different
@@ -347,6 +399,11 @@ impl Mounts<'_> {
                 &format!("cannot unmount {}", line.path),
             )?;
         }
+        // Given only a mount point, `mount` uses its first entry.
+        let fstab = match fstab {
+            Some(file) if self.has_other_entries(file, line)? => None,
+            file => file,
+        };
         let fstab_text = fstab.map(|f| f.to_string_lossy().into_owned());
         let command: Vec<&str> = match fstab_text.as_deref() {
             Some("/etc/fstab") => vec!["mount", "--", &line.path],
@@ -512,7 +569,13 @@ impl Mounts<'_> {
         }
         // Unmount first, so that a busy file system keeps its line.
         self.unmount_as(line, Action::Delete)?;
-        self.converge_fstab(fstab, line, false, false).map(drop)
+        if !self.has_other_entries(fstab, line)? {
+            return self.converge_fstab(fstab, line, false, false).map(drop);
+        }
+        let mut lines = self.host.read_lines(fstab)?;
+        let aliases = self.aliases_in_fstab(&lines.to_text(), &line.path);
+        own_entries(&lines, line, &aliases).iter().rev().for_each(|(at, _)| lines.remove(*at));
+        self.write_fstab(fstab, &lines).map(drop)
     }
 
     fn unmount_as(&mut self, line: &FstabEntry, action: Action) -> Result<(), ModuleError> {
@@ -748,5 +811,17 @@ mod tests {
             }
         );
         assert_eq!(table[1].options, "rw,size=8k");
+    }
+
+    #[test]
+    fn another_entry_for_the_mount_point_is_kept() {
+        let two = "/dev/a /m ext4 noauto 0 2\n/dev/b /m ext4 defaults 0 2\n";
+        assert_eq!(edit(two, &line("/dev/a", "/m", "noauto"), true), two);
+        assert_eq!(edit(two, &line("/dev/b", "/m", "ro"), true), two.replace("defaults", "ro"));
+        assert!(
+            edit_fstab(&mut Lines::parse(two), &line("/dev/c", "/m", "ro"), &[], true).is_err()
+        );
+        let same = "/dev/a /m ext4 ro 0 2\n".repeat(2);
+        assert_eq!(edit(&same, &line("/dev/c", "/m", "ro"), true), "/dev/c /m ext4 ro 0 2\n");
     }
 }

@@ -71,7 +71,7 @@ module! {
         }
     },
     doc: "Mounts file systems and manages their fstab entries. Other lines in fstab are left \
-          unchanged.\n\n\
+          unchanged. If a mount point has several entries, the task edits the one with its `src`.\n\n\
           The task fails if an empty disk would hide files that were there before this apply, and prints the \
           commands that move them. No mount hides a genesis, or the working or data directory of a running unit \
           that a task manages.",
