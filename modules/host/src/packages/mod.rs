@@ -7,6 +7,7 @@ mod lists;
 pub(crate) mod observe;
 mod other_managers;
 mod queued_packages;
+pub mod sources;
 mod spec;
 
 use debian::{apt, dpkg, repair};

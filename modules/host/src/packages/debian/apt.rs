@@ -293,6 +293,10 @@ impl Packages<'_> {
             let current_version = match self.planned_version(&spec.name) {
                 Some(planned) => planned,
                 None if provided.contains(&spec) && is_virtual(spec) => Some(String::new()),
+                // A package whose installation has failed still has its files.
+                None if wanted == PackageState::Absent && installed.is_unfinished(&spec.name) => {
+                    installed.versions_including_unfinished().remove(&spec.name)
+                }
                 None => spec.installed_version(&installed),
             };
             // An empty version is known only after apply: the package was just installed, or the

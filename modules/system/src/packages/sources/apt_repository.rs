@@ -6,9 +6,11 @@ use host::Host;
 use host::files::edit::lines::{require_single_line, require_single_word};
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::ledger::FilePart;
+use host::packages::sources::{SOURCES_DIR, SOURCES_LIST};
 use host::packages::{AptOptions, RetryPolicy};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
@@ -54,15 +56,14 @@ module! {
             .entry("line", "{repo}")
     },
     doc: "Manages a one-line apt source in a file in `/etc/apt/sources.list.d`. A source that \
-          already exists in any file is left there.",
+          already exists in any file is left there. The task fails if apt could no longer read its sources.\n\n\
+          `state: absent` also removes the source if its line has further options, such as `signed-by`, unless \
+          another task adds that line.",
     examples: [
         r#"{"repo": "deb http://archive.canonical.com/ubuntu hardy partner", "state": "present"}"#,
         r#"{"repo": "ppa:nginx/stable", "codename": "jammy"}"#,
     ],
 }
-
-const SOURCES_LIST: &str = "/etc/apt/sources.list";
-const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
 
 /// Replaces the characters that apt does not accept in the name of a source file.
 fn safe_file_name(name: &str) -> String {
@@ -142,7 +143,7 @@ impl Source {
             Some(rest) => (false, rest.trim_start_matches(['#', ' ', '\t'])),
             None => (true, text),
         };
-        let (text, comment) = text.split_once(" #").unwrap_or((text, ""));
+        let (text, comment) = split_comment(text).unwrap_or((text, ""));
         let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
         let is_source = matches!(line.split(' ').next(), Some("deb" | "deb-src"));
         is_source.then(|| Source { enabled, line, comment: comment.trim().to_string() })
@@ -168,6 +169,44 @@ impl Source {
         } else {
             format!("{} # {}", self.line, self.comment)
         }
+    }
+}
+
+/// Splits a line at the `#` that starts its comment. As for apt, one between brackets does not.
+fn split_comment(text: &str) -> Option<(&str, &str)> {
+    let is_outside = |before: &str| before.matches('[').count() <= before.matches(']').count();
+    let (at, _) = text.match_indices('#').find(|(at, _)| is_outside(&text[..*at]))?;
+    Some((&text[..at], &text[at + 1..]))
+}
+
+/// The fields of a source's line, without the differences that mean nothing to apt.
+#[derive(Debug, PartialEq, Eq)]
+struct Fields<'a> {
+    /// The type, the URI and the suite.
+    repository: [&'a str; 3],
+    options: BTreeSet<&'a str>,
+    components: BTreeSet<&'a str>,
+}
+
+impl<'a> Fields<'a> {
+    fn of(line: &'a str) -> Fields<'a> {
+        let (kind, rest) = line.split_once(' ').unwrap_or((line, ""));
+        let (options, rest) =
+            rest.strip_prefix('[').and_then(|rest| rest.split_once(']')).unwrap_or(("", rest));
+        let mut words = rest.split_whitespace();
+        let uri = words.next().unwrap_or_default().trim_end_matches('/');
+        Fields {
+            repository: [kind, uri, words.next().unwrap_or_default()],
+            options: options.split_whitespace().collect(),
+            components: words.collect(),
+        }
+    }
+
+    /// Returns true if `other` is this source, possibly with more options.
+    fn covers(&self, other: &Fields<'_>) -> bool {
+        self.repository == other.repository
+            && self.components == other.components
+            && self.options.is_subset(&other.options)
     }
 }
 
@@ -228,11 +267,13 @@ fn add_source(
     files: &[PathBuf],
     default_file: &Path,
 ) -> Result<Vec<String>, ModuleError> {
+    let fields = Fields::of(&source.line);
+    host.packages().declare_source(&source.line, |removal| Fields::of(removal).covers(&fields));
     let mut disabled = None;
     for file in files {
         let lines = host.read_lines(file)?;
         for (at, line) in lines.texts().enumerate() {
-            match Source::parse(line).filter(|s| s.line == source.line) {
+            match Source::parse(line).filter(|found| Fields::of(&found.line) == fields) {
                 Some(found) if found.enabled => {
                     return host
                         .declare_part(file, &lines.to_text(), &FilePart::lines(line))
@@ -261,6 +302,7 @@ fn add_source(
             (default_file.to_path_buf(), lines)
         }
     };
+    host.packages().require_readable_sources(&file, &lines.to_bytes())?;
     let existed = host.files().stat_followed(&file)?.is_some();
     let mode = args.mode.clone().filter(|_| !existed).or((!existed).then_some(Mode::Bits(0o644)));
     let entry = Some(Entry::File(Content::of(lines.to_bytes())));
@@ -276,13 +318,17 @@ fn remove_source(
     source: &Source,
     files: &[PathBuf],
 ) -> Result<Vec<String>, ModuleError> {
+    host.packages().declare_absent_source(&source.line);
+    let fields = Fields::of(&source.line);
     let mut removed = Vec::new();
     for file in files {
         let old = host.read_lines(file)?;
         let mut remaining = old.clone();
         remaining.retain(|line| {
-            !Source::parse(line)
-                .is_some_and(|existing| existing.enabled && existing.line == source.line)
+            let Some(existing) = Source::parse(line).filter(|it| it.enabled) else { return true };
+            existing.line != source.line
+                && (!fields.covers(&Fields::of(&existing.line))
+                    || host.packages().is_source_wanted(&source.line, &existing.line))
         });
         if remaining == old {
             continue;
@@ -450,5 +496,21 @@ mod tests {
         harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
         remove_source(&mut harness.host, &Source::parse("deb none").unwrap(), &files).unwrap();
         assert_eq!(harness.read("a.list").as_deref(), Some("deb http://x.example/a b c\n"));
+    }
+
+    #[test]
+    fn a_source_is_removed_in_every_spelling() {
+        let mut harness = contract::test_support::ModuleHarness::new();
+        let others = "deb-src http://x/a s b c\n# deb http://x/a s b c\ndeb http://x/a s b\ndeb http://x/a t b c\n";
+        let spellings = "deb [ arch=amd64 signed-by=/k#1 ] http://x/a s b c\ndeb http://x/a s b c#old\n\
+            deb\thttp://x/a/ s c b\t# old\n";
+        harness.write("a.list", format!("{spellings}{others}"));
+        let files = [harness.path("a.list")];
+        harness.host.begin_module_run(ModuleRun::new(true, Vec::new()));
+        let mut remove =
+            |line| remove_source(&mut harness.host, &Source::parse(line).unwrap(), &files).unwrap();
+        remove("deb [signed-by=/k] http://x/a t b c");
+        remove("deb http://x/a s b c");
+        assert_eq!(harness.read("a.list").as_deref(), Some(others));
     }
 }

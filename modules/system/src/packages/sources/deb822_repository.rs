@@ -6,6 +6,8 @@ use host::Host;
 use host::clients::http::without_credentials;
 use host::files::edit::lines::require_single_line;
 use host::files::{Content, DesiredPath, Entry, Mode};
+use host::large_content::LargeContent;
+use host::packages::sources::SOURCES_DIR;
 use protocol::choices;
 use protocol::outcome::{ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -78,14 +80,14 @@ module! {
             .renamed(|name| sources_file(&new_slug(name)))
     },
     doc: "Manages an apt repository in deb822 format, along with its signing key. It does not \
-          update the package lists; use `apt` with `update_cache` for that.",
+          update the package lists; use `apt` with `update_cache` for that. The task fails if apt could no \
+          longer read its sources, for example because another file gives the repository another key.",
     examples: [
         r#"{"name": "debian", "uris": "http://deb.debian.org/debian", "suites": "stable", "components": ["main", "contrib"]}"#,
         r#"{"name": "debian", "state": "absent"}"#,
     ],
 }
 
-const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
 const KEYRING_DIR: &str = "/etc/apt/keyrings";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -107,11 +109,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Outcome::new().with("dest", dest_text).with("key_filename", key(&slug, "gpg"));
         return Ok(outcome.with("repo", protocol::value::Value::Null));
     }
-    let (signed_by, key_file) = match &args.signed_by {
-        Some(signed_by) => resolve_signed_by(signed_by, &slug, host)?,
-        None => (None, None),
-    };
-    let text = render_sources_file(args, signed_by.as_deref())?;
+    let key = args.signed_by.as_ref().map(|it| resolve_signed_by(it, &slug, host)).transpose()?;
+    let text = render_sources_file(args, key.as_ref().map(|key| key.signed_by.as_str()))?;
+    host.packages().require_readable_sources(&dest, text.as_bytes())?;
+    let key_file = key.as_ref().and_then(|key| key.file.clone());
+    if let Some(SigningKey { file: Some(file), download: Some(content), .. }) = key {
+        install_key(&file, content, host)?;
+    }
     let entry = Some(Entry::File(Content::of(text.clone().into_bytes())));
     host.files().converge(
         &dest,
@@ -175,22 +179,35 @@ fn lowercase_slug(name: &str) -> String {
     lower.chars().filter(|c| c.is_alphanumeric() || "._-".contains(*c)).collect()
 }
 
-/// Resolves `signed_by` into the value of `Signed-By` and the key file, if any. A URL is downloaded
-/// into `/etc/apt/keyrings`; an armored block is inlined.
+/// The key that signs a repository.
+struct SigningKey {
+    /// The value of `Signed-By`.
+    signed_by: String,
+    file: Option<PathBuf>,
+    /// The content for `file`, if it comes from a URL.
+    download: Option<LargeContent>,
+}
+
+/// Resolves the argument `signed_by`. A URL is downloaded, and an armored block is inlined.
 fn resolve_signed_by(
     signed_by: &str,
     slug: &str,
     host: &mut Host,
-) -> Result<(Option<String>, Option<PathBuf>), ModuleError> {
+) -> Result<SigningKey, ModuleError> {
     if signed_by.contains("-----BEGIN PGP") {
         // In a multi-line field, lines are indented and an empty line is written as a dot.
         let lines = signed_by.trim().lines().map(|l| {
             if l.trim().is_empty() { "    .".to_string() } else { format!("    {}", l.trim()) }
         });
-        return Ok((Some(format!("\n{}", lines.collect::<Vec<_>>().join("\n"))), None));
+        let signed_by = format!("\n{}", lines.collect::<Vec<_>>().join("\n"));
+        return Ok(SigningKey { signed_by, file: None, download: None });
     }
     if !signed_by.contains("://") {
-        return Ok((Some(signed_by.to_string()), Some(PathBuf::from(signed_by))));
+        return Ok(SigningKey {
+            signed_by: signed_by.into(),
+            file: Some(signed_by.into()),
+            download: None,
+        });
     }
     let content = host.download(signed_by)?;
     if openpgp::parse_keyring(&content).is_none() {
@@ -200,6 +217,12 @@ fn resolve_signed_by(
         )));
     }
     let extension = if openpgp::is_armored(&content) { "asc" } else { "gpg" };
+    let file = format!("{KEYRING_DIR}/{slug}.{extension}");
+    Ok(SigningKey { file: Some(PathBuf::from(&file)), signed_by: file, download: Some(content) })
+}
+
+/// Writes a downloaded key to a file in `/etc/apt/keyrings`.
+fn install_key(file: &Path, content: LargeContent, host: &mut Host) -> Result<(), ModuleError> {
     let dir = DesiredPath { entry: Some(Entry::Directory), ..DesiredPath::default() };
     if host.files().stat_followed(Path::new(KEYRING_DIR))?.is_none() {
         host.files().converge(
@@ -207,10 +230,9 @@ fn resolve_signed_by(
             &DesiredPath { mode: Some(Mode::Bits(0o755)), ..dir },
         )?;
     }
-    let file = Path::new(KEYRING_DIR).join(format!("{slug}.{extension}"));
     let entry = Some(Entry::File(Content::of(content)));
     host.files().converge(
-        &file,
+        file,
         &DesiredPath {
             entry,
             // apt verifies signatures as an unprivileged user.
@@ -219,7 +241,7 @@ fn resolve_signed_by(
             ..DesiredPath::default()
         },
     )?;
-    Ok((Some(file.display().to_string()), Some(file)))
+    Ok(())
 }
 
 /// Returns the file's content. Fields are sorted by argument name and capitalised as in Ansible;
@@ -300,9 +322,9 @@ mod tests {
         let given =
             "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nmDMEYCQj\n-----END PGP PUBLIC KEY BLOCK-----";
         let args = args(json!({"name": "key", "signed_by": given}));
-        let (signed_by, _) = resolve_signed_by(given, "key", &mut harness.host).unwrap();
+        let key = resolve_signed_by(given, "key", &mut harness.host).unwrap();
         let expected = "X-Repolib-Name: key\nSigned-By:\n    -----BEGIN PGP PUBLIC KEY BLOCK-----\n    .\n    mDMEYCQj\n    -----END PGP PUBLIC KEY BLOCK-----\nTypes: deb\n";
-        assert_eq!(render_sources_file(&args, signed_by.as_deref()).unwrap(), expected);
+        assert_eq!(render_sources_file(&args, Some(&key.signed_by)).unwrap(), expected);
     }
 
     #[test]
@@ -311,7 +333,7 @@ mod tests {
         let url = format!("{}/key", server.url);
         let signed_by = url.replace("://", "://ann:hunter2@");
         let mut harness = ModuleHarness::new();
-        let result = resolve_signed_by(&signed_by, "a", &mut harness.host);
+        let result = resolve_signed_by(&signed_by, "a", &mut harness.host).map(|key| key.file);
         let Err(ModuleError::Failed(failure)) = result else { panic!("{result:?}") };
         assert_eq!(failure.message, format!("the content of {url} is not an OpenPGP key"));
     }
