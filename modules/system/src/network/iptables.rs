@@ -181,9 +181,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if args.chain_management && args.state == State::Present {
                     converge_chain(args, program, chain, host)?;
                 }
-                if let Some(name) = empty_match_options(args, &rule).first() {
-                    host.warn(format!("`{name}` of `iptables` is empty: the rule of {chain} matches every packet{}", protocol_suffix(args)));
-                }
                 converge_rule(args, program, chain, &rule, host)?;
             }
             (None, _, _) => {}
@@ -272,7 +269,9 @@ fn converge_rule(
                 .map(|_| Value::Null);
         }
         let table = table(args, program);
-        Ok(match host.firewall().find_iptables_rule(table, chain, rule, output.success())? {
+        let presence = host.firewall().find_iptables_rule(table, chain, rule, output.success())?;
+        check_empty_options(args, chain, rule, matches!(presence, RulePresence::Absent), host)?;
+        Ok(match presence {
             RulePresence::Present => present_value.clone(),
             RulePresence::Absent => Value::Null,
             // An apply may skip a planned change, but cannot make one that the plan lacks.
@@ -335,17 +334,58 @@ fn is_invalid_rule(output: &Output) -> bool {
         && !lookup_errors.iter().any(|fragment| output.stderr_text().contains(fragment))
 }
 
+/// Returns true for an option that selects packets by more than their protocol.
+fn is_match_option(word: &str) -> bool {
+    word.starts_with('-')
+        && !matches!(word, "-p" | "-j" | "-g" | "-m" | "--comment" | "--reject-with" | "-c")
+}
+
+/// Refuses a `policy` or a `flush` that comes with the options of a rule, because it would apply to
+/// the whole chain instead. `is_new` is false if there is nothing to change.
+fn check_no_rule(args: &Args, is_new: bool, host: &mut Host) -> Result<(), ModuleError> {
+    let rule = rule_arguments(args);
+    let has_protocol = args.protocol.as_deref().is_some_and(|protocol| protocol != "all");
+    if !has_protocol && !rule.iter().any(|word| is_match_option(word)) {
+        return Ok(());
+    }
+    let (name, hint) = if args.flush {
+        ("flush", "to delete one rule, use `state: absent` instead of `flush`")
+    } else {
+        (
+            "policy",
+            "to add a rule, use `jump` instead of `policy`; set the policy in a task of its own",
+        )
+    };
+    let problem =
+        format!("`{name}` applies to the whole chain, and ignores the rule `{}`", rule.join(" "));
+    host.refuse_new_fault(is_new, problem, hint)
+}
+
+/// Reports a rule that matches every packet because an option is empty. Roles pass empty lists for
+/// unused options, so only a new rule (`is_new`) that would open every port is refused.
+fn check_empty_options(
+    args: &Args,
+    chain: &str,
+    rule: &[String],
+    is_new: bool,
+    host: &mut Host,
+) -> Result<(), ModuleError> {
+    let Some(name) = empty_match_options(args, rule).first().copied() else { return Ok(()) };
+    let opens_all_ports = name == "destination_ports"
+        && args.jump.as_deref() == Some("ACCEPT")
+        && matches!(args.protocol.as_deref(), Some("tcp" | "udp"));
+    let problem = format!(
+        "`{name}` of `iptables` is empty: the rule of {chain} matches every packet{}",
+        protocol_suffix(args)
+    );
+    let hint = "skip the task if the list is empty; to open every port, omit the argument";
+    host.refuse_new_fault(is_new && opens_all_ports, problem, hint)
+}
+
 /// Returns the match options that the task sets to an empty value, if nothing else narrows the
 /// rule, so that it matches every packet.
 fn empty_match_options(args: &Args, rule: &[String]) -> Vec<&'static str> {
-    let is_match_option = |word: &&String| {
-        word.starts_with('-')
-            && !matches!(
-                word.as_str(),
-                "-p" | "-j" | "-g" | "-m" | "--comment" | "--reject-with" | "-c"
-            )
-    };
-    if args.state == State::Absent || rule.iter().any(|word| is_match_option(&word)) {
+    if args.state == State::Absent || rule.iter().any(|word| is_match_option(word)) {
         return Vec::new();
     }
     let is_empty = |list: &Option<Vec<String>>| list.as_ref().is_some_and(Vec::is_empty);
@@ -411,13 +451,14 @@ fn set_policy(
     let observe = |host: &mut Host| {
         let output =
             host.query(&query_command)?.require_success("cannot read the policy")?.stdout_text();
-        if let Some(table) = host.firewall().simulated_table(table(args, program))? {
-            return Ok(table.policy(chain).map_or(Value::Null, Value::str));
-        }
-        let line = output
-            .lines()
-            .find_map(|l| l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim())));
-        Ok(line.unwrap_or(Value::Null))
+        let current = match host.firewall().simulated_table(table(args, program))? {
+            Some(table) => table.policy(chain).map(Value::str),
+            None => output.lines().find_map(|l| {
+                l.strip_prefix(&format!("-P {chain} ")).map(|p| Value::str(p.trim()))
+            }),
+        };
+        check_no_rule(args, current != Some(Value::str(policy.word())), host)?;
+        Ok(current.unwrap_or(Value::Null))
     };
     let build_commands =
         |_: &Value| vec![iptables_command(args, program, &["-P", chain, policy.word()], &[])];
@@ -448,14 +489,19 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
                 is_not_found,
             )?;
         }
-        if let Some(table) = host.firewall().simulated_table(table(args, program))? {
-            let unknown = || Value::unknown("the rules that earlier tasks leave");
-            return Ok(table.listed_rules(args.chain.as_deref()).map_or_else(unknown, Value::from));
-        }
-        let output = output.stdout_text();
-        Ok(Value::from(
-            output.lines().filter(|l| l.starts_with("-A")).map(str::to_string).collect::<Vec<_>>(),
-        ))
+        let rules = match host.firewall().simulated_table(table(args, program))? {
+            Some(table) => table.listed_rules(args.chain.as_deref()),
+            None => Some(
+                output
+                    .stdout_text()
+                    .lines()
+                    .filter(|l| l.starts_with("-A"))
+                    .map(str::to_string)
+                    .collect(),
+            ),
+        };
+        check_no_rule(args, rules.as_ref().is_some_and(|rules| !rules.is_empty()), host)?;
+        Ok(rules.map_or_else(|| Value::unknown("the rules that earlier tasks leave"), Value::from))
     };
     let build_commands = |_: &Value| {
         vec![iptables_command(args, program, &[&["-F"], chain_args.as_slice()].concat(), &[])]
