@@ -426,13 +426,13 @@ fn drift_reports_lost_mount_options_crash_loops_and_edited_programs() {
 
 #[test]
 #[ignore = "needs test hosts"]
-fn the_service_module_reports_an_outdated_unit_file_and_a_crash_loop() {
+fn the_service_module_uses_the_current_unit_file_and_reports_a_crash_loop() {
     let site = Site::new();
     let service = |state: &str| json!({"service": {"name": "app", "state": state}});
     site.hosts.sh(0, r#"printf '[Service]\nRestart=always\nRestartSec=3\nExecStart=/bin/sh -c "test ! -e /srv/broken && exec sleep infinity"\n' >/etc/systemd/system/app.service
         systemctl start app; echo Nice=1 >>/etc/systemd/system/app.service"#);
-    let restart = site.apply(&service("restarted")).expect_exit(0);
-    assert!(restart.err.contains("previous unit file"), "{}", restart.err);
+    site.apply(&service("restarted")).expect_exit(0);
+    assert_eq!(site.inspect("cut -d' ' -f19 /proc/$pid/stat").trim(), "1", "the nice value");
     site.apply(&service("started")).expect_exit(0);
     site.inspect("touch /srv/broken; kill $pid");
     let restarts =

@@ -3,7 +3,7 @@
 use contract::{arguments, module};
 use host::Host;
 use host::files::{DesiredPath, Entry, FileKind};
-use host::services::systemd::{ConvergedUnit, DesiredUnit, RunState, Scope, full_unit_name};
+use host::services::systemd::{DesiredUnit, RunState, Scope, full_unit_name};
 use host::services::systemd::{Readiness, Unit};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -68,7 +68,8 @@ module! {
     name: "systemd", collection: "ansible.builtin", aliases: ["systemd_service"], effects: World,
     foresight: Declares,
     traits: [controls_systemd_units, manages_service],
-    doc: "Starts, stops, restarts, reloads, enables and masks systemd units.",
+    doc: "Starts, stops, restarts, reloads, enables and masks systemd units. If the file of a unit has \
+          changed, systemd reads it again before the unit is started, restarted or reloaded.",
     examples: [
         r#"{"name": "cron", "state": "started", "enabled": true}"#,
         r#"{"daemon_reload": true}"#,
@@ -110,13 +111,14 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let offline = host.units(scope).is_offline()?;
     let unit = resolve_unit_name(name, args, host)?;
     let converged = host.units(scope).converge(&unit, &desired)?;
-    check_health(&unit, &converged, desired.run, scope, host)?;
+    let was_left_running = desired.run == Some(RunState::Started) && converged.found.is_running();
+    if was_left_running && !host.is_live() {
+        host.units(scope).report_crash_loop(&unit, &converged.found)?;
+    }
     if host.has_changes() && converged.unit.is_running() && !offline {
         if scope == Scope::System {
             host.firewall().hand_over_to_unit(&unit)?;
         }
-        let was_left_running =
-            desired.run == Some(RunState::Started) && converged.found.is_running();
         if desired.run.is_some() && !was_left_running && !desired.no_block {
             wait_until_ready(&unit, &converged.unit, scope, host)?;
         }
@@ -138,27 +140,6 @@ fn wait_until_ready(
     let name = Some(unit.property("Id")).filter(|id| !id.is_empty()).unwrap_or(name);
     let check = if host.is_live() { Readiness::of_unit(host, scope, name, unit) } else { None };
     check.map_or(Ok(()), |check| check.wait(host, scope, name))
-}
-
-/// Warns about a unit that is not in order although the task succeeds, as it does in Ansible.
-fn check_health(
-    name: &str,
-    ConvergedUnit { found, unit }: &ConvergedUnit,
-    run: Option<RunState>,
-    scope: Scope,
-    host: &mut Host,
-) -> Result<(), ModuleError> {
-    let was_left_running = run == Some(RunState::Started) && found.is_running();
-    if was_left_running && !host.is_live() {
-        host.units(scope).report_crash_loop(name, found)?;
-    }
-    let has_started = !was_left_running && run.is_some_and(|run| run != RunState::Stopped);
-    if has_started && host.is_live() && unit.property("NeedDaemonReload") == "yes" {
-        host.warn(format!(
-            "{name} still runs its previous unit file: add `daemon_reload: true` to this task, and restart it"
-        ));
-    }
-    Ok(())
 }
 
 const OFFLINE_WARNING: &str = "Target is a chroot or systemd is offline. This can lead to false positives or prevent the init system tools from working.";

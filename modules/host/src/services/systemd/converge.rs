@@ -336,6 +336,13 @@ impl Units<'_> {
             before.as_str(),
             after,
         ));
+        // systemd would use the unit file as it was when it last read it.
+        if run != RunState::Stopped
+            && self.host.is_live()
+            && unit.property("NeedDaemonReload") == "yes"
+        {
+            self.force_daemon_reload()?;
+        }
         if verb == "reload" && self.host.is_live() {
             wait_until_settled(unit);
         }

@@ -172,8 +172,8 @@ impl Units<'_> {
         unit
     }
 
-    /// Reads only a unit's ID and its load, active and file state over D-Bus, which is much faster
-    /// than reading all properties. Returns `None` unless this is an apply on a system unit whose
+    /// Reads only a unit's ID and its load, active, file and reload state over D-Bus, which is much
+    /// faster than reading all properties. Returns `None` unless this is an apply on a system unit whose
     /// result is unused, or if the query fails.
     fn read_basic_state(&mut self, name: &str) -> Result<Option<Unit>, ModuleError> {
         // A plan stores all of a unit's properties.
@@ -187,7 +187,7 @@ impl Units<'_> {
         Ok(dbus::read_properties(
             &dbus::unit_object_path(name),
             "Unit",
-            &["Id", "LoadState", "ActiveState", "UnitFileState"],
+            &["Id", "LoadState", "ActiveState", "UnitFileState", "NeedDaemonReload"],
         )
         .ok())
     }
