@@ -380,6 +380,21 @@ fn a_callback_that_would_change_the_run_stops_it() {
 }
 
 #[test]
+fn a_stdout_callback_in_the_enabled_list_is_skipped() {
+    let plugin = plugin_with("v2_playbook_on_play_start(self, play): sys.exit(1)");
+    let declared = format!("{plugin}    CALLBACK_TYPE = 'stdout'\n");
+    let inherited = plugin.replace(
+        "callback import CallbackBase",
+        "callback.default import CallbackModule as CallbackBase",
+    );
+    for text in [declared, inherited] {
+        let files = [("callback_plugins/progress.py", &*text)];
+        let enabled = [("ANSIBLE_CALLBACKS_ENABLED", "progress")];
+        assert_eq!(outcomes(&files, &enabled), [(true, true, true); 2], "{text}");
+    }
+}
+
+#[test]
 fn a_callback_can_stop_the_run_later_or_let_it_finish() {
     for (method, expected) in [
         ("v2_runner_on_ok(self, result): sys.exit(1)", (false, true, false)),

@@ -78,13 +78,18 @@ pub(crate) fn start_callbacks(
             )),
         }
     }
+    // A stdout callback runs only as `stdout_callback`.
+    let unless_stdout = |name: &str, path: PathBuf| {
+        let is_stdout = std::fs::read_to_string(&path).is_ok_and(|text| has_stdout_type(&text));
+        (!is_stdout).then(|| python_callback(config, name, path))
+    };
     for name in &enabled {
         if let Some(file) = find_file(name) {
-            python_callbacks.push(python_callback(config, name, file.path.clone()));
+            python_callbacks.extend(unless_stdout(name, file.path.clone()));
         } else if let Some(builtin) = builtin_callback(config, name, run_info) {
             listeners.extend(builtin);
         } else if let Some(path) = find_in_collection(name, run_info) {
-            python_callbacks.push(python_callback(config, name, path));
+            python_callbacks.extend(unless_stdout(name, path));
         } else if !is_builtin_stdout_callback(name) {
             eprint(&format!("[WARNING]: Skipping callback plugin '{name}', unable to load\n"));
         }
@@ -276,7 +281,7 @@ fn find_callback_files(directories: Vec<PathBuf>) -> Vec<CallbackFile> {
             };
             found.push(CallbackFile {
                 name: string_constant("CALLBACK_NAME").unwrap_or(stem),
-                is_stdout_callback: string_constant("CALLBACK_TYPE").as_deref() == Some("stdout"),
+                is_stdout_callback: has_stdout_type(&text),
                 needs_enabling: is_set("CALLBACK_NEEDS_ENABLED")
                     || is_set("CALLBACK_NEEDS_WHITELIST"),
                 path,
@@ -284,6 +289,11 @@ fn find_callback_files(directories: Vec<PathBuf>) -> Vec<CallbackFile> {
         }
     }
     found
+}
+
+/// Returns true if a plugin's source declares the type `stdout`.
+fn has_stdout_type(source: &str) -> bool {
+    super::doc::string_constant(source, "CALLBACK_TYPE").as_deref() == Some("stdout")
 }
 
 /// Returns the path of a callback in an installed collection.

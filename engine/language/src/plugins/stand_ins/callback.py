@@ -519,6 +519,9 @@ def plugins(_: str, given: dict[str, Any], load: Callable[[str, str], Any]) -> b
 
     def create(description: dict[str, Any]) -> None:
         kind = load('callback', description['path']).CallbackModule
+        # The type may be inherited, which only loading the plugin shows.
+        if getattr(kind, 'CALLBACK_TYPE', None) == 'stdout' and not description.get('is_stdout'):
+            return
         kind._defined, kind._description = description['options'] or {}, description
         plugin = kind()
         plugin.set_options()
