@@ -144,6 +144,31 @@ all:
 }
 
 #[test]
+fn a_hash_in_an_ini_value_is_not_misread() {
+    let text = "h a=\"123#456\" b='x'#old\nh c=1# the port\n[all:vars]\nd=#fff\ne=room #5\nf=22 # the port\ng={{ x | f('a # b') }}\ni=\"a # b\"\n";
+    let found = vars(&read_inventory("h.ini", text), "h");
+    assert_eq!(
+        ["a", "b", "c", "d", "e", "f", "g", "i"].map(|name| found[name].clone()).to_vec(),
+        json!(["123#456", "x", 1, "#fff", "room #5", 22, "{{ x | f('a # b') }}", "a # b"])
+            .as_array()
+            .unwrap()
+            .clone()
+    );
+    for text in [
+        "h v=123#456 user=app",
+        "h v=a# user=app",
+        "h v=#fff",
+        "[all:vars]\nv=123#456",
+        "[all:vars]\nv=app # the user",
+    ] {
+        assert!(
+            rendered_errors("h.ini", text).contains("may be part of the value of `v`"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn ini_lines_and_sections() {
     let inventory = read_inventory(
         "b.ini",
@@ -164,7 +189,7 @@ b = x y
 c= "quoted"
 d =True
 e=[1, 2]
-f=some # not comment
+f=some#text
 g=
 h=0755
 i = 'x' # y
@@ -187,7 +212,7 @@ zz=all
     );
     assert_eq!(
         hostvars["w1"],
-        json!({"a": 1, "b": "x y", "c": "quoted", "d": true, "e": [1, 2], "f": "some # not comment", "g": "", "h": "0755",
+        json!({"a": 1, "b": "x y", "c": "quoted", "d": true, "e": [1, 2], "f": "some#text", "g": "", "h": "0755",
             "http_port": 80, "i": "x", "n": "it's", "q": "a b", "t": "{{foo}}", "u": {"a": [1]}, "w": [1, 2], "zz": "all"})
     );
     assert_eq!(

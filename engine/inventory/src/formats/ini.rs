@@ -5,6 +5,7 @@ use crate::builder::InventoryBuilder;
 use language::diagnostic::Diagnostic;
 use language::python_literal;
 use language::source::{Source, SourceLocation};
+use language::yaml::{Data, Node};
 use std::collections::HashSet;
 
 enum Section {
@@ -141,11 +142,57 @@ fn parse_variable_line(
 ) {
     match text.split_once('=') {
         Some((name, value)) => {
+            if has_unclear_comment(value.trim(), location) {
+                return builder.errors.push(unclear_comment_error(name.trim(), location));
+            }
             let value = python_literal::parse_or_string(value.trim(), location);
             builder.set_group_var(group, name.trim(), Var::Source(value));
         }
         None => builder.record_error(location, "expected `name=value`"),
     }
+}
+
+/// Returns the position of each `#` outside of quotes and templates.
+fn bare_hashes(value: &str) -> Vec<usize> {
+    const ENCLOSURES: [(&str, &str); 5] =
+        [("'", "'"), ("\"", "\""), ("{{", "}}"), ("{%", "%}"), ("{#", "#}")];
+    let (mut positions, mut rest) = (Vec::new(), value);
+    while let Some(character) = rest.chars().next() {
+        if character == '#' {
+            positions.push(value.len() - rest.len());
+        }
+        let after_enclosure = ENCLOSURES
+            .iter()
+            .find_map(|(open, close)| Some(rest.strip_prefix(open)?.split_once(close)?.1));
+        rest = after_enclosure.unwrap_or(&rest[character.len_utf8()..]);
+    }
+    positions
+}
+
+/// Returns true if a `#` in the value of a group's variable may be misread. Ansible takes it for a
+/// comment after a Python literal, as in `123#456`, and for text otherwise, as in `app # the user`.
+fn has_unclear_comment(value: &str, location: &SourceLocation) -> bool {
+    if !value.contains('#') {
+        return false;
+    }
+    let is_literal = python_literal::parse_or_string(value, location).as_str() != Some(value);
+    let mut parts = bare_hashes(value).into_iter().map(|at| (&value[..at], &value[at + 1..]));
+    if is_literal {
+        return parts.next().is_some_and(|(before, after)| {
+            before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_whitespace)
+        });
+    }
+    // `room #5` and `#fff` are text.
+    parts.any(|(before, after)| {
+        before.ends_with(char::is_whitespace) && !after.starts_with(|c: char| c.is_ascii_digit())
+            || before.is_empty() && after.starts_with(char::is_whitespace)
+    })
+}
+
+fn unclear_comment_error(name: &str, location: &SourceLocation) -> Diagnostic {
+    Diagnostic::input(format!("the `#` may be part of the value of `{name}`, or start a comment"))
+        .at(location)
+        .hint("quote the value, or move the comment to a line of its own")
 }
 
 /// Parses a host line, and adds its hosts to `group` with their `name=value` variables.
@@ -174,7 +221,16 @@ fn parse_host_line(
                 .push(error.hint("write one host per line, and quote values that contain spaces"));
             continue;
         };
-        let value = python_literal::parse_or_string(value, &location);
+        if word.has_unclear_end {
+            builder.errors.push(unclear_comment_error(key, &location));
+            continue;
+        }
+        // This `#` was quoted or escaped, so it starts no comment.
+        let value = if bare_hashes(value).is_empty() {
+            python_literal::parse_or_string(value, &location)
+        } else {
+            Node::new(location.clone(), Data::Str(value.into()))
+        };
         for name in &names {
             builder.set_host_var(name, key, Var::Source(value.clone()));
         }
@@ -186,6 +242,8 @@ struct Word {
     text: String,
     start: usize,
     length: usize,
+    /// True if the word ends at a `#` that may be part of it, as in `password=123#456`.
+    has_unclear_end: bool,
 }
 
 impl Word {
@@ -212,12 +270,20 @@ fn split_shell_words(line: &str) -> Result<Vec<Word>, String> {
             continue;
         }
         if quote.is_none() && c == '#' {
+            if let Some(word) = &mut current_word {
+                let rest: String = chars.by_ref().map(|(_, c)| c).collect();
+                let is_prose = rest.starts_with(char::is_whitespace)
+                    && rest.split_whitespace().next().is_some_and(|next| !next.contains('='));
+                let follows_quote = matches!(line.chars().nth(index - 1), Some('"' | '\''));
+                word.has_unclear_end = !is_prose && !follows_quote;
+            }
             break;
         }
         let word = current_word.get_or_insert_with(|| Word {
             text: String::new(),
             start: index,
             length: 0,
+            has_unclear_end: false,
         });
         match (quote, c) {
             (Some(q), c) if c == q => quote = None,

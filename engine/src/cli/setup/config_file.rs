@@ -102,10 +102,26 @@ pub(super) fn warn_once(warning: Diagnostic) {
 /// Parses INI text into values by section and key.
 fn parse(text: &str) -> HashMap<(String, String), String> {
     let mut values = python_ini::parse(text, &[';']);
-    for value in values.values_mut() {
+    for ((section, key), value) in &mut values {
+        // Ansible keeps such a comment in the value, which only free text can want.
+        if key != "ansible_managed" && !section.starts_with("callback_") {
+            *value = value.lines().map(without_hash_comment).collect::<Vec<_>>().join("\n");
+        }
         *value = unquote(value.trim()).to_owned();
     }
     values
+}
+
+/// Removes a comment that starts with `#` after whitespace and outside of quotes.
+fn without_hash_comment(line: &str) -> &str {
+    let starts_comment = |before: &&str| {
+        before.ends_with(char::is_whitespace)
+            && ['"', '\''].iter().all(|quote| before.matches(*quote).count().is_multiple_of(2))
+    };
+    line.match_indices('#')
+        .map(|(at, _)| &line[..at])
+        .find(starts_comment)
+        .map_or(line, str::trim_end)
 }
 
 /// Removes the quotes around a value. A list of quoted items is unchanged.
@@ -149,5 +165,15 @@ mod tests {
         assert_eq!(text("defaults", "forks"), Some("20"));
         assert_eq!(text("defaults", "roles_path"), Some("roles:../shared"));
         assert_eq!(text("privilege_escalation", "become"), Some("yes"));
+    }
+
+    #[test]
+    fn a_hash_after_a_value_starts_a_comment() {
+        let values = parse(
+            "[defaults]\na = deploy # the user\nb = 'x # y'\nc = x#y\nansible_managed = x # y\n",
+        );
+        let found = ["a", "b", "c", "ansible_managed"]
+            .map(|key| &*values[&("defaults".to_owned(), key.to_owned())]);
+        assert_eq!(found, ["deploy", "x # y", "x#y", "x # y"]);
     }
 }

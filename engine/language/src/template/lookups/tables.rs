@@ -158,6 +158,7 @@ fn ini(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
         };
         let (_, content) = read_bytes(request, &ini.file, "files")?;
         let content = decode_bytes(&content, &text("encoding", "utf-8")?)?;
+        let content = content.replace("\r\n", "\n").replace('\r', "\n");
         let (section_entries, defaults) = ini.parse_entries(&content)?;
         let merged: Entries = section_entries
             .iter()
@@ -221,6 +222,47 @@ fn parse_csv(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
     rows
 }
 
+/// What a term of `csvfile` looks for.
+struct CsvQuery<'a> {
+    key: &'a str,
+    key_column: usize,
+    value_column: usize,
+    delimiter: char,
+    quote: char,
+}
+
+impl CsvQuery<'_> {
+    /// Returns the field, or `None` if no row has the key. Fails if the file lacks a column or has
+    /// another delimiter, which would otherwise look like a missing key.
+    fn find(&self, text: &str) -> Result<Option<String>, String> {
+        let CsvQuery { key, key_column, value_column, .. } = *self;
+        let has_key = |row: &&Vec<String>| row.get(key_column).is_some_and(|field| field == key);
+        let rows = parse_csv(text, self.delimiter, self.quote);
+        if let Some(row) = rows.iter().find(has_key) {
+            let missing =
+                || format!("the row `{key}` has no column {value_column}; columns count from 0");
+            return row.get(value_column).cloned().map(Some).ok_or_else(missing);
+        }
+        let split_rows = |rows: &[Vec<String>]| rows.iter().filter(|row| row.len() > 1).count();
+        for (delimiter, name) in [(';', ";"), (',', ","), ('\t', "TAB")] {
+            let other = parse_csv(text, delimiter, self.quote);
+            if other.iter().any(|row| has_key(&row) && row.len() > 1)
+                && split_rows(&other) >= split_rows(&rows)
+            {
+                return Err(format!(
+                    "the columns are separated by `{name}`; set `delimiter='{name}'`"
+                ));
+            }
+        }
+        if key_column > 0 && !rows.is_empty() && rows.iter().all(|row| row.len() <= key_column) {
+            return Err(format!(
+                "no row has the column {key_column} of `keycol`; columns count from 0"
+            ));
+        }
+        Ok(None)
+    }
+}
+
 const CSV_OPTIONS: [&str; 7] =
     ["file", "delimiter", "encoding", "col", "keycol", "default", "quotechar"];
 
@@ -252,21 +294,14 @@ fn csvfile(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
             })
         };
         let (delimiter, quote) = (char_option("delimiter", '\t')?, char_option("quotechar", '"')?);
-        let (_, bytes) = read_bytes(
-            request,
-            &inline.string_option(request, "file")?.unwrap_or_else(|| "ansible.csv".into()),
-            "files",
-        )?;
+        let file = inline.string_option(request, "file")?.unwrap_or_else(|| "ansible.csv".into());
+        let (_, bytes) = read_bytes(request, &file, "files")?;
         let text = match inline.string_option(request, "encoding")? {
             Some(encoding) => decode_bytes(&bytes, &encoding)?,
             None => protocol::byte_text::decode_lossless(&bytes),
         };
-        let row = parse_csv(&text, delimiter, quote)
-            .into_iter()
-            .find(|row| row.get(key_column).is_some_and(|k| *k == inline.key));
-        match row
-            .and_then(|mut row| (value_column < row.len()).then(|| row.swap_remove(value_column)))
-        {
+        let query = CsvQuery { key: &inline.key, key_column, value_column, delimiter, quote };
+        match query.find(&text).map_err(|problem| template_error(format!("{file}: {problem}")))? {
             Some(field) => out.push(Value::from(field)),
             None => match (inline.string_option(request, "default")?, request.option("default")?) {
                 (_, Some(Value::List(items))) => out.extend(items.iter().cloned()),
@@ -276,4 +311,22 @@ fn csvfile(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
         }
     }
     Ok(out)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_misread_file_is_not_a_missing_key() {
+        let find = |text: &str, value_column| {
+            CsvQuery { key: "db", key_column: 0, value_column, delimiter: ',', quote: '"' }
+                .find(text)
+        };
+        assert_eq!(find("web,1\ndb,2\n", 1), Ok(Some("2".into())));
+        assert_eq!(find("web,1\ndb;old,2\n", 1), Ok(None));
+        assert!(find("db,2\n", 2).unwrap_err().contains("no column 2"));
+        assert!(find("web;1,5\ndb;2,5\n", 1).unwrap_err().contains("delimiter=';'"));
+        assert!(find("db\t2\n", 1).unwrap_err().contains("delimiter='TAB'"));
+    }
 }
