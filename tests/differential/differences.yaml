@@ -1758,10 +1758,6 @@
   keys: ["*.failed", "host", "plan"]
   fails: engine
   reason: engine rejects identical markers; ansible-core adds the block again on every run.
-- module: "known_hosts"
-  case: 15
-  keys: ["host", "*.size"]
-  reason: Other hosts on the line keep their key.
 - module: "community.general.xml"
   keys: ["host"]
   reason: engine preserves content outside the root element, including the final newline and a declaration that matches the output.
@@ -1848,3 +1844,51 @@
   keys: ["*.failed", "host"]
   fails: ansible
   reason: Ansible crashes if an entry in `permissions` omits a privilege; engine grants none.
+
+# Where nobody can want Ansible's result.
+- module: "ansible.posix.mount"
+  case: 17
+  keys: ["host"]
+  reason: engine keeps the mount point's other entry; Ansible overwrites it with a copy of the task's.
+- module: "apt_repository"
+  case: 14
+  keys: ["*.changed", "*.sources_removed*", "host", "plan"]
+  reason: engine removes a source whose line has further options; ansible-core reports it as absent and leaves it.
+- module: "community.general.ini_file"
+  case: 22
+  keys: ["*.size", "host"]
+  reason: engine keeps the option's indentation.
+- module: "community.general.ini_file"
+  case: 24
+  keys: ["host", "plan"]
+  reason: engine also sets the option in the later part of the section, which would override the first.
+- module: "cron"
+  case: 37
+  keys: ["host"]
+  reason: engine escapes a percent sign at which cron would end the command.
+- module: "cron"
+  case: 38
+  keys: ["*.envs*", "host"]
+  reason: engine keeps a variable below the job's comment; ansible-core overwrites it.
+- module: "deb822_repository"
+  case: 9
+  keys: ["*.failed", "host", "plan"]
+  fails: engine
+  reason: engine refuses a source after which apt could not read its sources.
+- module: "deb822_repository"
+  case: 9
+  keys: ["check.*"]
+  reason: A plan does not fail yet, because an earlier task may remove the conflicting source.
+- module: "iptables"
+  case: 50
+  keys: ["*.failed", "host"]
+  fails: engine
+  reason: engine refuses a rule with a policy; ansible-core ignores the rule and opens the whole chain.
+- module: "known_hosts"
+  case: 19
+  keys: ["second.changed"]
+  reason: Both keep the revocation, for which ansible-core reports a change on every run.
+- module: "unarchive"
+  case: 19
+  keys: ["host"]
+  reason: engine does not give files to a UID whose name the host lacks.

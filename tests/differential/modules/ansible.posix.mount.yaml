@@ -20,3 +20,4 @@ cases:
   - {path: /srv/m/t, src: nodev, fstype: nonsense, state: mounted}
   - {path: /srv/m/t, src: tmpfs, fstype: tmpfs, backup: true, state: present, _look: ls /etc | grep -c fstab}
   - {path: /srv/m/t, src: tmpfs, fstype: tmpfs, opts: "size=2m", opts_no_log: true, state: present}
+  - {path: /srv/m/old, src: tmpfs, fstype: tmpfs, opts: size=2m, state: present, fstab: /srv/m/fstab, _look: cat fstab, _before: "grep old /etc/fstab >fstab; echo '/dev/other /srv/m/old ext4 noauto 0 0' >>fstab"}

@@ -18,3 +18,4 @@ cases:
   - {repo: "deb http://127.0.0.1:9/b stable main", update_cache_retries: 1, update_cache_retry_max_delay: 1, validate_certs: false, install_python_apt: false}
   - {repo: "ppa:someone/none", update_cache: false, codename: jammy}
   - {repo: "deb http://example.com/b stable main", update_cache: false, _task: {become: true, become_user: carol}}
+  - {repo: "deb http://example.com/a stable main", update_cache: false, state: absent, _before: "sed -i 's/deb /deb [arch=amd64] /' /etc/apt/sources.list.d/a.list"}

@@ -22,3 +22,6 @@ cases:
   - {path: /srv/m/f, section: a, option: x, value: "2", backup: true, _look: "cat f; ls | wc -l"}
   - {path: /srv/m/f, section: a, option: x, value: "7", section_has_values: [{option: x, value: "1"}]}
   - {path: /srv/m/f, section: a, option: x, value: "2", ignore_spaces: true}
+  - {path: /srv/m/f, section: a, option: x, value: "2", _before: "printf '[a]\\n  x = 1\\n  y * : z = 1\\n' >f"}
+  - {path: /srv/m/f, section: a, option: x, value: "2", _before: "printf '[a]\\nx = 1\\n  y * : z = 1\\n' >f"}
+  - {path: /srv/m/f, section: a, option: x, value: "2", _before: "printf '[a]\\nx = 3\\n' >>f"}

@@ -40,3 +40,6 @@ cases:
   - {name: new, job: x, insertafter: A, _wrong: true}
   - {name: new, job: x, state: nonsense, _wrong: true}
   - {name: new, job: x, user: daemon, _task: {become: true, become_user: carol}}
+  - {name: new, job: x, hour: 4, _before: "echo '* 4 * * * x' | crontab -"}
+  - {name: new, job: "date +%F"}
+  - {name: new, job: x, _before: "printf '#Ansible: new\\nB=1\\n' | crontab -"}

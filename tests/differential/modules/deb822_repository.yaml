@@ -13,3 +13,4 @@ cases:
   - {name: x, state: absent, _before: "touch /etc/apt/sources.list.d/x.sources; mkdir -p /etc/apt/keyrings; touch /etc/apt/keyrings/x.asc"}
   - {name: x, uris: "http://example.com/a", suites: stable, components: main, allow_weak: true, allow_downgrade_to_insecure: true, signed_by: /root/files/key.asc}
   - {name: x, uris: "http://example.com/a", suites: stable, components: main, _task: {become: true, become_user: carol}}
+  - {name: x, uris: "http://example.com/a", suites: stable, components: main, signed_by: /b.gpg, _before: "echo 'deb [signed-by=/a.gpg] http://example.com/a stable main' >/etc/apt/sources.list.d/a.list"}

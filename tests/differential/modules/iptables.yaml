@@ -53,3 +53,4 @@ cases:
   - {chain: INPUT, ctstate: NEW, protocol: udp, destination_port: domain, jump: ACCEPT}
   - {jump: ACCEPT, _wrong: true}
   - {chain: INPUT, protocol: tcp, destination_port: "22", jump: ACCEPT, state: absent, _before: "iptables -A INPUT -p tcp --dport 22 -j ACCEPT"}
+  - {chain: FORWARD, protocol: tcp, destination_port: "80", policy: ACCEPT, _before: iptables -P FORWARD DROP}

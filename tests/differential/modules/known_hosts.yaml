@@ -21,3 +21,5 @@ cases:
   - {name: b.example, key: "b.example ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBk3IvGQ2OFRcGBGMFEf3MBbUWUXjxA3Gi43fgnLIQOK", _task: {become: true, become_user: carol}, _look: "cat ~carol/.ssh/known_hosts; stat -c '%a %U' ~carol/.ssh/known_hosts; rm ~carol/.ssh/known_hosts"}
   - {path: /srv/m/k, name: a.example, state: absent, _task: {become: true, become_user: carol}}
   - {path: /srv/m/k, state: absent, _wrong: true}
+  - {path: /srv/m/k, name: a.example, state: absent, _before: "echo '@revoked a.example ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBk3IvGQ2OFRcGBGMFEf3MBbUWUXjxA3Gi43fgnLIQOK' >>k"}
+  - {path: /srv/m/k, name: b.example, key: "@cert-authority *.example ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBk3IvGQ2OFRcGBGMFEf3MBbUWUXjxA3Gi43fgnLIQOK"}

@@ -1,6 +1,6 @@
 once: |
   cd /root; rm -rf t; mkdir -p t/a/b; echo one >t/a/1; echo two >t/a/b/2; chmod 600 t/a/1; ln -s 1 t/a/l; chown -R daemon t/a/b; touch -d '2020-01-01' t/a/1 t/a/b/2
-  tar czf x.tgz -C t a; tar cf x.tar -C t a; tar cJf x.txz -C t a; python3 -c "
+  tar cf p.tar --owner=builder:4321 -C t a; tar czf x.tgz -C t a; tar cf x.tar -C t a; tar cJf x.txz -C t a; python3 -c "
   import zipfile
   z = zipfile.ZipFile('/root/x.zip', 'w')
   for n, t in [('a/1', 'one'), ('a/b/2', 'two')]:
@@ -29,3 +29,4 @@ cases:
   - {src: /root/x.zip, dest: /srv/m/d, remote_src: true, _before: "mkdir elsewhere; ln -s ../elsewhere d/a"}
   - {src: /root/files/x.tgz, dest: /srv/m/d, remote_src: true, _task: {become: true, become_user: carol}}
   - {src: /srv/m/pax.tar, dest: /srv/m/d, remote_src: true, _before: "echo a >f; touch -d @1700000000.75 f; tar --format=pax -cf pax.tar f", _look: "stat -c %.2Y d/f"}
+  - {src: /root/p.tar, dest: /srv/m/d, remote_src: true}
