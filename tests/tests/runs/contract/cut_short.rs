@@ -15,7 +15,9 @@ const SYSTEM_CALLS: &str = "/^(mkdir|rename|link|symlink|unlink|f?chmod|[fl]?cho
 const CUTS: [usize; 7] = [1, 2, 3, 5, 8, 13, 21];
 const CUT_HOST: usize = 2;
 /// The records of `engine`, and the logs, stamps and backups that programs make of each state that they pass.
-const IGNORED_PATHS: [&str; 16] = [
+const IGNORED_PATHS: [&str; 17] = [
+    // The test builds these on each host, with the time in them.
+    "root/wheels",
     "etc/lvm/archive",
     "home/ubuntu/.local/state/engine",
     "root/.npm/_logs",
