@@ -3,7 +3,7 @@
 
 use formats::command_line::candidate_names;
 use sandbox::{Access, Observation};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The entries of `/proc` that change only with the system's configuration.
 const STABLE_PROC_ENTRIES: [&str; 27] = [
@@ -82,10 +82,15 @@ pub(super) fn volatile_source(seen: &Observation, source: &str) -> Option<String
     if has_read(sandbox::FIREWALL_STATE) && output.contains("counter packets") {
         return Some("the firewall's counters".into());
     }
-    // This program looks at the name of its tracer, to detect a container.
-    let runs_localectl = seen.reads.keys().any(|path| path.ends_with("localectl"));
+    // systemd's programs look at the name of their tracer, to detect a container.
+    let is_systemd_library = |path: &PathBuf| {
+        path.file_name()
+            .is_some_and(|name| name.as_encoded_bytes().starts_with(b"libsystemd-shared"))
+    };
+    let runs_systemd_program =
+        seen.reads.keys().any(|path| path.ends_with("systemctl") || is_systemd_library(path));
     let mut inputs = seen.reads.iter().filter(|(path, access)| {
-        !(runs_localectl && **access == Access::Metadata && path.ends_with("comm"))
+        !(runs_systemd_program && **access == Access::Metadata && path.ends_with("comm"))
     });
     let (path, _) = inputs.find(|(path, access)| is_volatile(path, **access, source))?;
     Some(format!("{}, whose results change by themselves", path.display()))
