@@ -186,7 +186,8 @@ impl PlanDocument {
 
     /// Returns true if a task's result on a host is only commands that run in every apply.
     pub fn is_routine(&self, task: &PlannedTask, host: &str) -> bool {
-        let is_certain = |row: &PlannedResult| !row.failed && !row.is_unknown();
+        let is_certain =
+            |row: &PlannedResult| !row.failed && row.changed == crate::event::Changed::Yes;
         !task.handler
             && self.routine.get(&*task.path).is_some_and(|hosts| hosts.contains(host))
             && task.hosts.get(host).is_some_and(is_certain)
