@@ -70,7 +70,8 @@ impl Host {
             kind => kind.ssh()?.user.clone(),
         };
         let other_connection = self.other_live_connection(shared)?;
-        let overlay_holder = self.overlay_holders.overlay_holder_for(&[]).await?;
+        let agents = other_connection.started_agents();
+        let overlay_holder = self.overlay_holders.overlay_holder_for(&agents).await?;
         if !self.login_needs_apply.load(Ordering::Relaxed) {
             let overlay = overlay_holder
                 .take_overlay()
