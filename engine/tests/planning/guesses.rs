@@ -129,3 +129,31 @@ fn a_key_that_the_apply_generates_is_unknown() {
         assert_eq!(project.lines("out"), ["ssh-ed25519"], "{key}");
     }
 }
+
+#[test]
+fn a_file_may_become_secret_between_the_plan_and_its_task() {
+    for is_first_run in [true, false] {
+        let project = Project::with_tasks(&format!(
+            "
+    - {{shell: echo packaged >conf; echo 1, register: r}}
+    - {{copy: {{dest: conf, content: hidden}}, no_log: true, when: (r.stdout == '1') == {is_first_run}}}
+    - {{copy: {{dest: conf, content: plain}}, when: r.stdout == '1'}}"
+        ));
+        project.run(0, "plan --out plan.json");
+        project.run(0, "apply plan.json");
+        assert_eq!(project.lines("conf"), ["plain"]);
+    }
+}
+
+#[test]
+fn the_handler_of_a_secret_file_that_may_be_the_same_is_uncertain() {
+    let project = Project::with_tasks(&format!(
+        "{PROBE}
+    - copy: {{dest: conf, content: \"{{{{ key }}}}\\n{{% if probe.rc == 0 %}}\\non\\n{{% endif %}}\\n\"}}
+      notify: Reload
+  handlers: [{{name: Reload, command: touch reloaded}}]"
+    ));
+    project.run(0, "apply --yes -e key=Secret-123456 --sensitive key");
+    let plan = project.run(0, "plan -e key=Secret-123456 --sensitive key");
+    assert!(plan.contains("? command touch reloaded"), "{plan}");
+}

@@ -43,7 +43,7 @@ use language::template::Condition;
 use language::yaml::Node;
 use plan::event::{Changed, Event, Fingerprint, Notice, Status};
 use playbook::{Task, short_name};
-use protocol::change::Change;
+use protocol::change::{Action, Change, Field};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -328,8 +328,14 @@ fn apply_outcome(
             (None, None) => ctx.notified_handlers(&ctx.scope),
         };
         // A file changes although a part of its new content is unknown.
-        let is_partly_known =
-            |it: &Change| it.brought_by.is_none() && !it.is_certain() && !it.may_change_nothing();
+        // Text with a secret cannot be compared with the old text.
+        let is_partly_known = |it: &Change| {
+            let may_be_same = |field: &Field| field.partial.is_some() && field.after.has_secret();
+            it.brought_by.is_none()
+                && !it.is_certain()
+                && !it.may_change_nothing()
+                && !(it.action == Action::Update && it.fields.iter().all(may_be_same))
+        };
         let is_planned = outcome.is_certain_to_run && outcome.changes.iter().any(is_partly_known);
         let is_certain = outcome.changed == Changed::Yes
             || is_planned
