@@ -155,3 +155,20 @@ fn a_query_that_cannot_run_makes_later_answers_expected() {
     project.run(0, "apply plan.json");
     assert!(project.path("out").exists());
 }
+
+#[test]
+fn the_sandbox_judges_a_query_with_check_mode_off() {
+    for (earlier, expected) in [("other", "got old"), ("state", "got (known after apply)")] {
+        let project = Project::with_tasks(&format!(
+            "
+    - copy: {{dest: {earlier}, content: new}}
+    - {{command: sh ask, register: r, changed_when: false, check_mode: false}}
+    - copy: {{dest: out, content: 'got {{{{ r.stdout }}}}'}}"
+        ));
+        project.write("ask", "cat state");
+        project.write("state", "old");
+        let plan = project.run(0, "plan --out plan.json");
+        assert!(plan.contains(expected) || !has_sandbox(), "{plan}");
+        project.run(0, "apply plan.json");
+    }
+}

@@ -113,6 +113,18 @@ fn simulated(request: &Request) -> Request {
     planned
 }
 
+/// For a query with `check_mode: false`, returns the request that runs it in the sandbox. Only that
+/// shows whether planned changes affect its answer.
+fn sandboxed_query(request: &Request) -> Option<Request> {
+    let is_query = request.planning.observed_command.is_some();
+    (is_query && request.mode == Mode::ApplyDuringPlan).then(|| {
+        let mut query =
+            Request { mode: Mode::Plan { is_declared_read_only: true }, ..request.clone() };
+        query.remove_records();
+        query
+    })
+}
+
 /// Handles a request, unless it had already finished in the interrupted run that this one resumes.
 pub(super) fn handle_request(
     find: ModuleLookup,
@@ -162,7 +174,15 @@ pub(super) fn handle_request(
             .flatten();
         let names = resolutions::Names::of(&request);
         host.overlay().take_has_been_read();
+        let sandboxed = sandboxed_query(&request);
         let mut response = run_or_resume(find, host, request, is_probe, timeout, records);
+        let is_outdated = response.returns.get("rc").is_some_and(|it| it.first_unknown().is_some());
+        if let Some(query) = sandboxed.filter(|_| is_outdated) {
+            let (answer, _) = execute_request(find, host, query, timeout, records);
+            if host.answer_digest().is_some() {
+                (response.status, response.returns) = (answer.status, answer.returns);
+            }
+        }
         if let Some(changes) = &mut present_changes {
             changes.extend(inspection::answer_as_change(host));
         }

@@ -255,7 +255,7 @@ impl<'a> ModuleCall<'a> {
             || !is_query && (ctx.task_info.handler || task.background.is_some());
         if !self.may_observe()
             || !self.runs_process()
-            || mode.is_live()
+            || mode.is_live() && !is_query
             || is_other_command
             || is_meant_to_change
         {
