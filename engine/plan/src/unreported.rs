@@ -22,7 +22,7 @@ pub struct UnreportedAction {
     pub kind: String,
     /// The command line or resource.
     pub name: String,
-    /// For a request or a Python module, its loop item and its arguments. It is only displayed.
+    /// The loop item and the arguments of a call, unless it is a command. They are only displayed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub details: String,
     /// True if a change causes it: it is a handler, or has a condition such as `result is changed`.

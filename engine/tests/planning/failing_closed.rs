@@ -38,7 +38,7 @@ fn a_file_name_that_is_not_unicode_is_saved_and_shown_to_policies() {
 #[test]
 fn a_bad_engine_setting_stops_every_command_that_uses_it() {
     let project = Project::with_tasks("\n    - command: touch made");
-    for setting in ["strict = true  # for CI", "observe = ture", "undo_runs = ten"] {
+    for setting in ["strict = true for CI", "observe = ture", "undo_runs = ten"] {
         project.write("ansible.cfg", format!("[engine]\n{setting}\n"));
         for command in [
             "apply --yes -i localhost, -c local",

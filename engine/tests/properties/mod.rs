@@ -183,7 +183,12 @@ fn check_seed(seed: u64) {
     let took = began.elapsed();
     let ((certain, uncertain_tasks), (done, _)) =
         (parse_resources(&planned), parse_resources(&applied));
-    let is_uncertain = |line: &&String| uncertain_tasks.iter().any(|task| line.starts_with(task));
+    let unfolded = site.engine(0, &["show", "-v", "plan.json"]);
+    let rescues = unfolded.split_once("Runs as a rescue").unwrap_or_default().1;
+    let is_uncertain = |line: &&String| {
+        uncertain_tasks.iter().any(|task| line.starts_with(task))
+            || line.split(": ").nth(1).is_some_and(|task| rescues.contains(&format!("# {task}")))
+    };
     let unplanned: Vec<&String> =
         done.difference(&certain).filter(|line| !is_uncertain(line)).collect();
     // If two tasks make the same change, the first one performs it, even if the plan could not

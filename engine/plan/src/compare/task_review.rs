@@ -132,11 +132,6 @@ impl TaskReview {
         })
     }
 
-    /// Returns true if the plan lists a change.
-    pub fn lists(&self, change: &PlannedChange) -> bool {
-        self.differences(change).is_empty()
-    }
-
     /// Returns how a change differs from the closest one that was reviewed. The result is empty if
     /// the change is permitted.
     pub(super) fn differences(&self, found: &PlannedChange) -> Vec<Difference> {

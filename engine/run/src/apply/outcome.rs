@@ -311,7 +311,9 @@ impl TaskOutcome {
         let facts = returns.get("ansible_facts").and_then(Value::as_map).cloned();
         for (stream, lines) in [("stdout", "stdout_lines"), ("stderr", "stderr_lines")] {
             if let Some(split) = returns.get(stream).and_then(split_lines) {
-                returns.entry(lines.into()).or_insert(split);
+                if split.first_unknown().is_some() || !returns.contains_key(lines) {
+                    returns.insert(lines.into(), split);
+                }
             }
         }
         let changed_value = match changed {
@@ -644,11 +646,12 @@ fn split_lines(output: &Value) -> Option<Value> {
     }
 }
 
-/// Returns the fields that tell one request, or one call of an external module, from another.
+/// Returns the arguments that tell one call of a module from another.
 fn identifying_fields(change: &Change) -> Vec<Field> {
+    // A command's line says enough.
     let is_described = change.action == Action::Run
-        && (modules::registry::traits(&change.kind).sends_http_request
-            || matches!(change.resource_kind(), ChangeKind::Module | ChangeKind::External));
+        && change.resource_kind() != ChangeKind::Command
+        && !playbook::controller_actions::traits(&change.kind).runs_command;
     let fields = change.fields.iter().filter(|field| is_described && field.name != ARGUMENTS_FIELD);
     let redact = |field: &Field| {
         let text = field.after.redacted().to_string();

@@ -67,6 +67,12 @@ impl Host {
         disclosure.is_some_and(|disclosure| matches!(disclosure.source, TextSource::PrivateFile))
     }
 
+    /// Returns true if the current module run writes whole files, which keep nothing of their old text.
+    pub(crate) fn declares_whole_text(&self) -> bool {
+        let disclosure = self.memory.agent.get::<Disclosure>();
+        disclosure.is_some_and(|disclosure| matches!(disclosure.source, TextSource::Task))
+    }
+
     /// Returns true if the current changes belong to a task with `diff: false`.
     pub(crate) fn hides_diff(&self) -> bool {
         self.memory.agent.get::<Disclosure>().is_some_and(|disclosure| disclosure.hides_diff)

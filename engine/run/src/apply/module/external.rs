@@ -171,10 +171,12 @@ pub(crate) async fn run(
             *check_mode = Value::Bool(false);
             mark_depends_on_check_mode();
         }
+        // The change of a built-in module's original names its resource.
+        let is_original = modules::registry::find(&ctx.task.action.module).is_some();
         for change in &mut result.changes {
             if change.action == Action::Run {
                 change.fields.extend(shown_arguments.iter().cloned());
-            } else if !shown_arguments.is_empty() {
+            } else if !shown_arguments.is_empty() && !is_original {
                 // The other fields are attributes of a resource, with their old values.
                 let given = describe_arguments(&shown_arguments).into();
                 let name = GIVEN_FIELD.into();

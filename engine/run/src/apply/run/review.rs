@@ -149,27 +149,14 @@ impl Reviewer<'_> {
         };
         let outcome = TaskOutcome { hidden: self.hidden, ..TaskOutcome::of(result, "") };
         let mut result = outcome.to_task_result(self.run.templates.vault(), Duration::ZERO, None);
-        let Some(fingerprinter) = &self.run.options.fingerprinter else {
-            return PlannedResult::of(&result);
-        };
-        result.seals = fingerprinter.fingerprint_changes(&outcome.changes, self.hidden);
-        let mut row = PlannedResult::of(&result);
-        // A value may be secret only in the apply, as when another task has put a secret into its
-        // file. Its plain fingerprint is then the reviewed one.
-        let has_secret = |change: &Change| change.fields.iter().any(|it| it.after.has_secret());
-        if !self.hidden && outcome.changes.iter().any(has_secret) {
-            let mut revealed = outcome.changes;
-            let fields = revealed.iter_mut().flat_map(|change| &mut change.fields);
-            fields.for_each(|field| field.after = field.after.reveal_deep());
-            result.seals = fingerprinter.fingerprint_changes(&revealed, false);
-            let review = self.review();
-            for (change, plain) in row.changes.iter_mut().zip(PlannedResult::of(&result).changes) {
-                if !review.lists(change) && review.lists(&plain) {
-                    *change = plain;
-                }
-            }
-        }
-        row
+        result.seals = self
+            .run
+            .options
+            .fingerprinter
+            .as_ref()
+            .map(|fingerprinter| fingerprinter.fingerprint_changes(&outcome.changes, self.hidden))
+            .unwrap_or_default();
+        PlannedResult::of(&result)
     }
 
     /// Restricts a request to the reviewed changes. `loop_subject` is what the request acts on, if

@@ -47,9 +47,8 @@ impl Files<'_> {
             }
         }
         let old = before.as_ref().filter(|stat| stat.kind == FileKind::File);
-        let secret = desired.secret
-            || self.host.writes_secret
-            || old.is_some() && self.host.holds_secret(path);
+        let writes_secret = desired.secret || self.host.writes_secret;
+        let secret = writes_secret || old.is_some() && self.host.holds_secret(path);
         let mut attributes = self.final_attributes(&resolved, desired, old, FileKind::File)?;
         let action = if before.is_some() { Action::Update } else { Action::Create };
         let mut change = Change::new(action, Kind::File, display_path(path));
@@ -102,7 +101,7 @@ impl Files<'_> {
                 ),
                 (None, None) => (Value::Null, None),
             };
-            let after = match &new_content {
+            let display = |secret| match &new_content {
                 _ if has_only_hash => Value::str(AS_DECLARED),
                 DesiredContent::Here(bytes)
                     if desired.brief.is_some() && edited_lines.is_none() =>
@@ -118,6 +117,11 @@ impl Files<'_> {
                 DesiredContent::Here(bytes) => display_content(bytes, secret),
                 DesiredContent::Sent { hash, size } => display_digest(hash, *size, secret),
             };
+            // Whether the old text is secret may depend on a task that only the apply runs. New text
+            // without a secret must compare as equal either way, so it is only withheld.
+            let is_withheld =
+                secret && !writes_secret && !has_only_hash && self.host.declares_whole_text();
+            let after = if is_withheld { display(false).withheld(None) } else { display(secret) };
             let (shown_before, after) = self.with_redacted_texts(
                 &resolved,
                 old,
