@@ -5,8 +5,8 @@ use crate::support::project::Project;
 pub(super) const REFUSED: &str = "was stopped before a change that is not in the plan";
 pub(super) const ALLOWED: &str = "Not in the plan, but needed after";
 
-/// Makes `probe.rc` and `probe.stdout` unknown in a plan.
-/// Its result is unknown, because only a literal `changed_when: false` makes a plan run it.
+/// Makes `probe.rc` and `probe.stdout` unknown in a plan, which needs a literal `changed_when: false`
+/// to run a command.
 pub(super) const PROBE: &str = "\n    - {command: echo x, register: probe, changed_when: 1 > 2}";
 
 fn read(project: &Project, name: &str) -> String {
@@ -46,7 +46,8 @@ fn known_arguments_are_shown_and_enforced_whatever_else_is_unknown() {
         let project = Project::with_tasks(&format!("{PROBE}\n    - {task}"));
         project.write("more.yaml", format!("- copy: {{dest: out, content: \"{value}\"}}"));
         let plan = project.run_with(0, "plan --out plan.json", &[("DATABASE", "staging")]);
-        let plan = if task.contains("rescue") { project.run(0, "show -v plan.json") } else { plan };
+        let unfolded = || project.run_with(0, "plan -v", &[("DATABASE", "staging")]);
+        let plan = if task.contains("rescue") { unfolded() } else { plan };
         assert!(plan.contains("staging"), "{task}\n{plan}");
         project.run_with(5, "apply plan.json", &[("DATABASE", "live")]);
         assert!(!project.path("out").exists(), "{task}");

@@ -310,10 +310,10 @@ impl TaskOutcome {
         let changes_nothing = changes.is_empty();
         let facts = returns.get("ansible_facts").and_then(Value::as_map).cloned();
         for (stream, lines) in [("stdout", "stdout_lines"), ("stderr", "stderr_lines")] {
-            if let Some(split) = returns.get(stream).and_then(split_lines) {
-                if split.first_unknown().is_some() || !returns.contains_key(lines) {
-                    returns.insert(lines.into(), split);
-                }
+            if let Some(split) = returns.get(stream).and_then(split_lines)
+                && (split.first_unknown().is_some() || !returns.contains_key(lines))
+            {
+                returns.insert(lines.into(), split);
             }
         }
         let changed_value = match changed {

@@ -410,8 +410,8 @@ pub fn require_valid_url(url: &str) -> Result<(), Failure> {
     Err(Failure::new(problem).with("status", -1).caused_by(FailureCause::InvalidArgument))
 }
 
-/// Parses a URL. As in Python, it may have white space around it. Python sends some characters that URLs may not contain, such as the quotes of JSON
-/// in a query, so these are percent-encoded.
+/// Parses a URL. As in Python, it may have white space around it. Python sends some characters that
+/// URLs may not contain, such as the quotes of JSON in a query, so these are percent-encoded.
 fn parse_url(url: &str) -> Result<Uri, String> {
     let url = url.trim();
     let (before_query, query) = url.split_at(url.find('?').unwrap_or(url.len()));

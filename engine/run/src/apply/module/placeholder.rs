@@ -194,6 +194,7 @@ fn redactor(ctx: &TaskContext<'_>, args: &Map) -> Redactor {
 fn with_item(change: Change, args: &Map, item: Value) -> Change {
     let is_argument = |part: &Value| {
         part.as_str() == Some(NOT_SHOWN)
+            || change.name.split(['/', '=', '&', '?']).any(|word| word == part.to_string())
             || args.iter().any(|(name, value)| {
                 value.to_string() == part.to_string() && name.as_str() != Some("body")
             })

@@ -6,7 +6,7 @@ use sandbox::{Access, Observation};
 use std::path::{Path, PathBuf};
 
 /// The entries of `/proc` that change only with the system's configuration.
-const STABLE_PROC_ENTRIES: [&str; 27] = [
+const STABLE_PROC_ENTRIES: [&str; 29] = [
     "1/cgroup",
     "1/cmdline",
     "1/comm",
@@ -30,6 +30,8 @@ const STABLE_PROC_ENTRIES: [&str; 27] = [
     "self/maps",
     "self/mountinfo",
     "self/mounts",
+    "self/net/ip6_tables_names",
+    "self/net/ip_tables_names",
     "self/uid_map",
     "swaps",
     "sys",
@@ -89,9 +91,9 @@ pub(super) fn volatile_source(seen: &Observation, source: &str) -> Option<String
     };
     let runs_systemd_program =
         seen.reads.keys().any(|path| path.ends_with("systemctl") || is_systemd_library(path));
-    let mut inputs = seen.reads.iter().filter(|(path, access)| {
-        !(runs_systemd_program && **access == Access::Metadata && path.ends_with("comm"))
-    });
+    let is_about_tracer = |path: &Path| path.ends_with("comm") || path.ends_with("self/status");
+    let mut inputs =
+        seen.reads.iter().filter(|(path, _)| !(runs_systemd_program && is_about_tracer(path)));
     let (path, _) = inputs.find(|(path, access)| is_volatile(path, **access, source))?;
     Some(format!("{}, whose results change by themselves", path.display()))
 }
