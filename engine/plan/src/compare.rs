@@ -11,6 +11,7 @@ mod task_review;
 
 use super::calls::CallIndex;
 use super::document::PlanDocument;
+use super::unreported::Rescue;
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedResult, PlannedTask};
 pub use guard::{AllowanceUse, CallStatus, Confirm, Guard, GuardedRun};
 use indexmap::IndexMap;
@@ -151,6 +152,27 @@ impl Comparison {
         }
         deviations
     }
+}
+
+/// Returns a deviation for each task in the `rescue` of a change whose known arguments are no longer
+/// the reviewed ones. The apply would refuse it just when its block has failed.
+pub fn changed_rescues(
+    saved_calls: &CallIndex,
+    (new, new_calls): (&PlanDocument, &CallIndex),
+    host: &str,
+) -> Vec<Deviation> {
+    let rescues = new.unreported().iter().map(|entry| &entry.action);
+    let rescues: Vec<_> = rescues.filter(|it| it.rescue == Some(Rescue::OfChange)).collect();
+    if rescues.is_empty() {
+        return Vec::new();
+    }
+    let deviation = |path: &str| {
+        let action = rescues.iter().find(|action| action.path == path)?;
+        let (what, expected, found) = difference::other_arguments();
+        let task = format!("{} ({})", action.task, action.place);
+        Some(Deviation { host: host.into(), task, what, expected, found })
+    };
+    saved_calls.changed_tasks(new_calls, host).into_iter().filter_map(deviation).collect()
 }
 
 /// Returns a deviation for each task of a host that needs a permission from a field that the saved plan lacks.

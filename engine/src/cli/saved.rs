@@ -341,6 +341,11 @@ pub(super) fn validate(
             (plan, &new_calls),
             host,
         ));
+        deviations.extend(plan::compare::changed_rescues(
+            &saved_calls,
+            (&current, &new_calls),
+            host,
+        ));
         if deviations.is_empty() { missing_permissions(&saved, &current, host) } else { deviations }
     };
     // The apply reports these hosts as it does without a plan, and `--resume` continues on them.
