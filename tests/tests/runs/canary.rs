@@ -137,7 +137,8 @@ fn secrets_without_a_vault_are_not_published_and_can_be_deleted() {
             json!({"lineinfile": line(path("job")), "async": 60, "poll": 0.2}),
             json!({"blockinfile": {"path": path("block"), "block": text, "create": true, "mode": "0640"}}),
             json!({"ini_file": {"path": path("ini"), "section": "a", "option": "b", "value": text, "mode": "0600"}}),
-            json!({"cron": {"name": format!("job{index}"), "job": text}}),
+            // Cron logs each job that it runs.
+            json!({"cron": {"name": format!("job{index}"), "job": text, "special_time": "reboot"}}),
         ]);
     }
     writes.push(json!({"copy": {"src": "local/text", "dest": "/srv/app/source", "mode": "0600"}}));

@@ -424,7 +424,10 @@ fn a_saved_plan_holds_a_task_to_its_become_user() {
         // The user changes before the apply, during it, or not at all.
         for (before, during, code) in [(root, "", 5), ("true", root, 5), ("true", "", 0)] {
             hosts.sh(0, &format!("mkdir -p /srv/kit; cd /srv/kit; echo old >out; printf carol >user; echo '{during}' >script; chmod 777 . *"));
-            engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect_exit(0);
+            // A plan that sees the script write would show the user as unknown.
+            let options = if during.is_empty() { &[][..] } else { &["--no-observe"] };
+            engine(&[&["plan", "-i", "hosts.yaml", "--out", "plan.json"], options].concat())
+                .expect_exit(0);
             hosts.sh(0, before);
             engine(&["apply", "plan.json"]).expect_exit(code);
             assert_eq!(hosts.sh(0, "cat /srv/kit/out || true") == "old\n", code == 5, "{task}");
