@@ -5,15 +5,15 @@
 //! rejected, and unpacking stops at [`MAX_UNPACKED_BYTES`] bytes.
 
 use data_encoding::HEXLOWER;
-use host::files::content::large_content::LargeContent;
+use formats::compression::Compression;
+use host::files::content::large_content::{LargeContent, LargeContentWriter};
 use language::diagnostic::{Diagnostic, Result};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::{File, Permissions};
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 
 /// The maximum size of an archive, in bytes.
 pub const MAX_ARCHIVE_BYTES: u64 = 1 << 30;
@@ -272,10 +272,13 @@ fn entry_error(path: &str, why: &str) -> io::Error {
 /// Calls `visit` for every file and link in an archive, with its normalised path. Fails on paths
 /// that escape the archive, on devices, and if a size limit is exceeded.
 fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>) -> io::Result<()> {
-    let mut archive = tar::Archive::new(SizeLimitedReader {
-        inner: decompressing_reader(bytes)?,
-        remaining_bytes: MAX_UNPACKED_BYTES,
-    });
+    let mut decompressed = LargeContentWriter::default();
+    let compression = Compression::of(bytes);
+    compression
+        .map(|it| it.decompress(bytes, &mut decompressed, MAX_UNPACKED_BYTES))
+        .transpose()?;
+    let decompressed = decompressed.finish()?;
+    let mut archive = tar::Archive::new(if compression.is_some() { &decompressed } else { bytes });
     let mut links: HashSet<String> = HashSet::new();
     for (number, member) in archive.entries()?.enumerate() {
         let mut member = member.map_err(|error| match number {
@@ -345,74 +348,6 @@ fn normalize_member_path(path: &[u8]) -> io::Result<String> {
         return Err(entry_error(text, "has a name with a line break"));
     }
     Ok(parts.join("/"))
-}
-
-/// Returns a reader that decompresses gzip, xz, zstd or bzip2, by the magic bytes, and passes
-/// anything else through.
-fn decompressing_reader(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
-    Ok(match bytes {
-        [0x1f, 0x8b, ..] => Box::new(flate2::read::MultiGzDecoder::new(bytes)),
-        [0xfd, b'7', b'z', b'X', b'Z', ..] => {
-            Box::new(liblzma::read::XzDecoder::new_multi_decoder(bytes))
-        }
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => Box::new(zstd::Decoder::new(bytes)?),
-        [b'B', b'Z', b'h', ..] => Box::new(Bzip2Process::spawn(bytes)?),
-        _ => Box::new(bytes),
-    })
-}
-
-/// A running `bzip2` decompression process.
-struct Bzip2Process(Child);
-
-impl Bzip2Process {
-    fn spawn(bytes: &[u8]) -> io::Result<Bzip2Process> {
-        let mut packed = tempfile::tempfile()?;
-        packed.write_all(bytes)?;
-        io::Seek::rewind(&mut packed)?;
-        let child = Command::new("bzip2")
-            .arg("-dc")
-            .stdin(packed)
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn();
-        child.map(Bzip2Process).map_err(|error| {
-            io::Error::other(format!(
-                "it is compressed with bzip2, but `bzip2` cannot be run: {error}"
-            ))
-        })
-    }
-}
-
-impl Read for Bzip2Process {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.stdout.as_mut().map_or(Ok(0), |stdout| stdout.read(buffer))
-    }
-}
-
-impl Drop for Bzip2Process {
-    fn drop(&mut self) {
-        // The process may have already exited.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-/// A reader that fails once a size limit is exceeded.
-struct SizeLimitedReader<R> {
-    inner: R,
-    remaining_bytes: u64,
-}
-
-impl<R: Read> Read for SizeLimitedReader<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let length = self.inner.read(buffer)?;
-        let limit_error = || {
-            io::Error::other(format!("it unpacks to more than {} GiB", MAX_UNPACKED_BYTES >> 30))
-        };
-        self.remaining_bytes =
-            self.remaining_bytes.checked_sub(length as u64).ok_or_else(limit_error)?;
-        Ok(length)
-    }
 }
 
 /// Returns the files and links below a directory by relative path, skipping git metadata, Python
@@ -605,14 +540,7 @@ mod tests {
     }
 
     #[test]
-    fn decompression_bombs_are_refused() {
-        let mut bounded = SizeLimitedReader { inner: io::repeat(0), remaining_bytes: 10 };
-        assert!(
-            io::copy(&mut bounded, &mut io::sink())
-                .unwrap_err()
-                .to_string()
-                .contains("unpacks to more than")
-        );
+    fn too_much_metadata_is_refused() {
         let half = "x".repeat(MAX_METADATA_BYTES as usize / 2 + 1);
         let error =
             Tree::read(&archive(&[("a/galaxy.yml", &half), ("b/galaxy.yml", &half)])).unwrap_err();

@@ -46,7 +46,7 @@ struct PythonSection {
 /// # Errors
 /// Fails if the file cannot be read, or if an entry is malformed.
 pub fn read_python_packages(path: &Path) -> Result<Vec<Wheel>> {
-    let text = match std::fs::read_to_string(path) {
+    let text = match formats::text::read(path) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(language::files::file_read_error(path, &error)),
@@ -55,8 +55,8 @@ pub fn read_python_packages(path: &Path) -> Result<Vec<Wheel>> {
         let summary = format!("the Python packages in `{}` cannot be read", path.display());
         Box::new(Diagnostic::input(summary).note(why))
     };
-    let section: PythonSection = serde_yaml::from_str(text.trim_start_matches('\u{feff}'))
-        .map_err(|error| invalid(error.to_string()))?;
+    let section: PythonSection =
+        serde_yaml::from_str(&text).map_err(|error| invalid(error.to_string()))?;
     if let Some(wheel) = section.python.iter().find(|wheel| !wheel.has_safe_names()) {
         return Err(invalid(format!("`{}` is not a valid wheel of `{}`", wheel.file, wheel.name)));
     }
@@ -158,7 +158,7 @@ impl Lock {
     /// # Errors
     /// Fails if the file cannot be read or uses a newer format version.
     pub fn read(path: &Path) -> Result<Option<Lock>> {
-        let text = match std::fs::read_to_string(path) {
+        let text = match formats::text::read(path) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(language::files::file_read_error(path, &error)),

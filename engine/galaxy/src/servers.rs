@@ -389,13 +389,14 @@ impl Server {
         for attempt in 0.. {
             let is_last = attempt + 1 >= MAX_ATTEMPTS || request.method != "GET";
             match http::send_request(request) {
-                Ok(response) => match http::pause_before_retry(&request.method, &response, attempt)
-                {
-                    Some(pause) => std::thread::sleep(pause),
-                    None => return Ok(response),
-                },
+                Ok(response) => {
+                    match http::retry_delay(&response, request.method != "POST", false, attempt) {
+                        Some(pause) => std::thread::sleep(pause),
+                        None => return Ok(response),
+                    }
+                }
                 Err(error) if is_last => return Err(error.reason().to_owned()),
-                Err(_) => std::thread::sleep(Duration::from_millis(200) * 2_u32.pow(attempt)),
+                Err(_) => std::thread::sleep(http::backoff(attempt)),
             }
         }
         Err("it is overloaded".into())

@@ -29,7 +29,6 @@ use language::vault::Vault;
 use language::yaml::{Data, Node};
 use machines::Cluster;
 use origins::{InlineDefinitions, LayerKind};
-pub use pattern::matches_glob;
 use protocol::value::Value;
 pub use show::View;
 pub use sources::is_host_list;

@@ -94,7 +94,7 @@ impl Inventory {
         let may_match_many =
             expression.starts_with('~') || expression.contains(['.', '?', '*', '[']);
         if let Some(matcher) = matcher(expression)? {
-            let is_match = |name: &&String| matcher.is_found_in(name);
+            let is_match = |name: &&String| matcher(name);
             for group in self.groups.keys().filter(is_match) {
                 hosts.extend(self.hosts_of(group));
             }
@@ -137,54 +137,20 @@ impl Slice {
     }
 }
 
+/// A test for the names of hosts and groups.
+type Matcher<'a> = Box<dyn Fn(&str) -> bool + 'a>;
+
 /// Compiles a `~regex` or a glob, or returns `None` for a plain name.
-fn matcher(expression: &str) -> Result<Option<Pattern>> {
-    let source = match expression.strip_prefix('~') {
-        Some(regex) => regex.to_owned(),
-        None if expression.contains(['?', '*', '[']) => glob_to_regex(expression),
-        None => return Ok(None),
+fn matcher(expression: &str) -> Result<Option<Matcher<'_>>> {
+    let Some(source) = expression.strip_prefix('~') else {
+        let glob: Matcher<'_> = Box::new(|name| protocol::wildcard::matches(expression, name));
+        return Ok(expression.contains(['?', '*', '[']).then_some(glob));
     };
-    match Pattern::anchored_at_start(&source, Flags::default()) {
-        Ok(regex) => Ok(Some(regex)),
-        Err(e) => Err(Box::new(
-            Diagnostic::input(format!("the host pattern `{expression}` is not a valid expression"))
-                .note(e),
-        )),
-    }
-}
-
-/// Returns true if `text` matches a glob.
-pub fn matches_glob(text: &str, pattern: &str) -> bool {
-    Pattern::anchored_at_start(&glob_to_regex(pattern), Flags::default())
-        .is_ok_and(|pattern| pattern.is_found_in(text))
-}
-
-/// Translates a glob into a regular expression that matches the whole name.
-fn glob_to_regex(expression: &str) -> String {
-    let mut out = String::from("(?s:");
-    let mut rest = expression;
-    while let Some(c) = rest.chars().next() {
-        rest = &rest[c.len_utf8()..];
-        match c {
-            '*' => out.push_str(".*"),
-            '?' => out.push('.'),
-            '[' => match rest.char_indices().skip(1).find(|(_, c)| *c == ']') {
-                Some((end, _)) => {
-                    let (negated, set) =
-                        rest[..end].strip_prefix('!').map_or(("", &rest[..end]), |set| ("^", set));
-                    out.push_str(&format!(
-                        "[{negated}{}]",
-                        set.replace('\\', r"\\").replace('[', r"\[").replace('^', r"\^")
-                    ));
-                    rest = &rest[end + 1..];
-                }
-                None => out.push_str(r"\["),
-            },
-            c => out.push_str(&fancy_regex::escape(c.encode_utf8(&mut [0; 4]))),
-        }
-    }
-    out.push_str(r")\Z");
-    out
+    let regex = Pattern::anchored_at_start(source, Flags::default()).map_err(|error| {
+        Diagnostic::input(format!("the host pattern `{expression}` is not a valid expression"))
+            .note(error)
+    })?;
+    Ok(Some(Box::new(move |name| regex.is_found_in(name))))
 }
 
 /// Parses a host pattern into its parts, reading `@file` parts from their files.

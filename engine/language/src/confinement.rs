@@ -9,7 +9,7 @@ mod identity;
 
 use crate::locks::{read, write};
 pub use identity::{Identity, IdentityBuilder, describe_identities};
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::sync::{OnceLock, RwLock};
 
 /// The files and directories that a confined process may read.
@@ -41,15 +41,7 @@ pub fn may_read(path: &Path) -> bool {
 
 /// Returns the absolute form of a path that does not exist, without `..`.
 pub(crate) fn resolve_missing(path: &Path) -> PathBuf {
-    let mut resolved = PathBuf::new();
-    for part in std::env::current_dir().unwrap_or_default().join(path).components() {
-        if part == Component::ParentDir {
-            resolved.pop();
-        } else {
-            resolved.push(part);
-        }
-    }
-    resolved
+    formats::paths::normalize(&std::env::current_dir().unwrap_or_default().join(path))
 }
 
 /// Returns the name of a variable that stands in for the variables of a source that cannot be read,

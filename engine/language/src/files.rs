@@ -2,7 +2,6 @@
 
 mod build_output;
 pub mod checkout;
-mod decode;
 pub(crate) mod encrypted;
 pub mod file_cache;
 pub mod inputs;

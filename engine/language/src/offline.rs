@@ -24,7 +24,6 @@ pub use checkout::{
     deployed_root, is_in_repository, is_private, locate_project_file, relocate, set_checkout,
 };
 pub use findings::{ExpectedTask, FileUse, Findings, Mistake, UnevaluatedTask};
-pub(crate) use ignore_rules::matches_wildcards;
 pub use recorder::{
     causes, findings, mistakes, record_evaluated_task, record_expected_task, record_file,
     record_handler, record_mistake, record_read, record_task, record_unevaluated,

@@ -2,7 +2,7 @@
 
 use crate::xml::XmlResponse;
 use crate::{Environment, Failure, Result, retry};
-use host::clients::http::{Request, Response};
+use host::clients::http::{Request, Response, parse_url};
 use serde_json::Value as Json;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -177,14 +177,9 @@ impl<'a> Api<'a> {
 /// Returns true if `url` is below the base URL `root`. Schemes and host names are case-insensitive,
 /// and a default port may be spelled out, as in Azure's links to the next page.
 fn is_under_base_url(root: &str, url: &str) -> bool {
-    let normalised = |url: &str| {
-        let (scheme, rest) = url.split_once("://").unwrap_or(("", url));
-        let (authority, target) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-        let origin = format!("{scheme}://{authority}").to_ascii_lowercase();
-        let default_port = if origin.starts_with("https:") { ":443" } else { ":80" };
-        format!("{}{target}", origin.strip_suffix(default_port).unwrap_or(&origin))
-    };
-    normalised(url).strip_prefix(&normalised(root)).is_some_and(|rest| rest.starts_with(['/', '?']))
+    let (Ok(root), Ok(url)) = (parse_url(root), parse_url(url)) else { return false };
+    let rest = url.as_str().strip_prefix(root.as_str().trim_end_matches('/'));
+    rest.is_some_and(|rest| rest.starts_with(['/', '?']))
 }
 
 /// Extracts the machine-readable reason from an error response of a Google API.

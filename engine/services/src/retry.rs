@@ -1,15 +1,10 @@
 //! Retries requests with exponential backoff.
 
 use crate::{Environment, Failure, Result};
-use host::clients::http::{self, Request, Response, without_credentials};
-use std::time::Duration;
+use host::clients::http::{self, MAX_ATTEMPTS, Request, Response, without_credentials};
 
 /// The [`Failure::code`] of a request to a host name that has no address.
 pub(crate) const HOST_NOT_FOUND_CODE: &str = "HostNotFound";
-/// The maximum number of attempts per request.
-const MAX_ATTEMPTS: u32 = 6;
-/// The longest delay before a retry. A longer `Retry-After` is treated as a final response.
-const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Sends a request that is safe to repeat, whatever its method, and retries with backoff on 429,
 /// 500, 502, 503 and 504, and on responses that `is_throttled` recognises as throttling.
@@ -44,23 +39,18 @@ pub(crate) fn send_with_retries(
         attempts += 1;
         let wait = match response {
             Ok(response) => {
-                let Some(wait) = retry_delay(&response, is_throttled(&response), attempts)
-                    .filter(|_| !is_final(&response))
-                else {
+                let is_throttled = is_throttled(&response);
+                let delay = |retries| http::retry_delay(&response, true, is_throttled, retries);
+                if is_final(&response) || delay(0).is_none() {
                     return Ok(response);
-                };
-                if attempts == MAX_ATTEMPTS {
-                    return Err(Box::new(retries_exhausted(
-                        display_url,
-                        &response,
-                        is_throttled(&response),
-                    )));
                 }
-                wait
+                delay(attempts - 1).ok_or_else(|| {
+                    Box::new(retries_exhausted(display_url, &response, is_throttled))
+                })?
             }
             // A truncated response is worth retrying. An unreachable service is unlikely to recover
             // soon.
-            Err(http::HttpError::Broken { .. }) if attempts < 3 => backoff(attempts),
+            Err(http::HttpError::Broken { .. }) if attempts < 3 => http::backoff(attempts - 1),
             Err(error) => {
                 let failure =
                     Failure::new(format!("no response from {display_url}")).note(error.to_string());
@@ -82,9 +72,7 @@ fn retries_exhausted(display_url: &str, response: &Response, is_throttled: bool)
         ))
         .note(status)
         .hint("try again later, or request less data"),
-        false => {
-            Failure::new(format!("{display_url} failed: it returned {status} {MAX_ATTEMPTS} times"))
-        }
+        false => Failure::new(format!("{display_url} failed: it kept returning {status}")),
     };
     let body_text = String::from_utf8_lossy(&response.body);
     let body_text = body_text.trim();
@@ -95,31 +83,6 @@ fn retries_exhausted(display_url: &str, response: &Response, is_throttled: bool)
         failure.note(body_text.chars().take(300).collect::<String>())
     };
     Failure { status: response.status, ..failure }
-}
-
-/// Returns how long to wait before a retry, by `Retry-After` or backoff; `None` if the response is
-/// final or the wait would exceed `MAX_RETRY_DELAY`.
-fn retry_delay(response: &Response, is_throttled: bool, attempts: u32) -> Option<Duration> {
-    if !is_throttled && !matches!(response.status, Some(429 | 500 | 502 | 503 | 504)) {
-        return None;
-    }
-    let retry_after = response
-        .header("retry-after")
-        .and_then(|seconds| seconds.trim().parse().ok())
-        .map(Duration::from_secs);
-    let pause = retry_after.unwrap_or_else(|| backoff(attempts));
-    (pause <= MAX_RETRY_DELAY).then_some(pause)
-}
-
-/// Returns the exponential backoff with jitter after this many tries: at most 200 ms after the
-/// first, doubling each time.
-fn backoff(attempts: u32) -> Duration {
-    let now =
-        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    let jitter = f64::from(now.subsec_nanos() % 1000) / 1000.0;
-    Duration::from_millis(200)
-        .saturating_mul(2_u32.saturating_pow(attempts - 1))
-        .mul_f64(0.5 + jitter / 2.0)
 }
 
 /// Parses a response's body as JSON.

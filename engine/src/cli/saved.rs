@@ -74,10 +74,7 @@ pub(super) fn new_fingerprinter() -> Result<(String, Arc<Fingerprinter>), Vec<Di
 
 /// Generates a random key for the fingerprints of a plan, in hex.
 pub(super) fn random_key() -> Result<String, Vec<Diagnostic>> {
-    let mut key = [0; 16];
-    let read = std::fs::File::open("/dev/urandom")
-        .and_then(|mut file| std::io::Read::read_exact(&mut file, &mut key));
-    read.map_err(|e| {
+    let key = formats::random::bytes::<16>().map_err(|e| {
         vec![
             Diagnostic::new(Kind::System, "cannot generate a key for the plan").note(e.to_string()),
         ]

@@ -136,14 +136,14 @@ fn files_or_stdin(files: &[PathBuf]) -> Vec<PathBuf> {
 /// Reads a file, or stdin if the path is `-`.
 fn read(path: &Path) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let read = match path == Path::new("-") {
-        true => std::io::stdin().lock().read_to_end(&mut bytes),
-        false => std::fs::File::open(path).and_then(|mut file| file.read_to_end(&mut bytes)),
+    let read = if path == Path::new("-") {
+        std::io::stdin().lock().read_to_end(&mut bytes).map(|_| bytes)
+    } else {
+        language::files::inputs::read(path)
     };
     read.map_err(|e| {
         Box::new(Diagnostic::input(format!("cannot read `{}`", path.display())).note(e.to_string()))
-    })?;
-    Ok(bytes)
+    })
 }
 
 /// Reads a vault-encrypted file without decrypting it. Returns its text and its start position for

@@ -5,6 +5,8 @@
 use super::paint::own_colour_code_len;
 use std::borrow::Cow;
 use std::os::fd::AsFd;
+use textwrap::core::{Word, display_width};
+use textwrap::{Options, WordSeparator, WordSplitter};
 
 /// Continuation lines of a message with one of these labels are aligned with its text.
 const LABELS: [&str; 4] = ["error: ", "warning: ", "note: ", "hint: "];
@@ -37,33 +39,34 @@ fn wrap(text: &str, width: usize) -> String {
 /// output are left unchanged.
 fn wrap_line(line: &str, width: usize) -> String {
     let plain = without_colours(line);
-    if plain.chars().count() <= width || is_quotation(&plain) {
+    if display_width(&plain) <= width || is_quotation(&plain) {
         return line.to_owned();
     }
     let margin = plain.len() - plain.trim_start_matches(' ').len();
-    let indent = match LABELS.iter().find(|label| plain.starts_with(**label)) {
-        Some(label) => label.len(),
-        None if margin == 0 => 0,
-        None => margin + HANGING_INDENT,
+    let (start, indent) = match LABELS.iter().find(|label| plain.starts_with(**label)) {
+        Some(label) => (line.find(' ').map_or(0, |at| at + 1), label.len()),
+        None if margin == 0 => (0, 0),
+        None => (line.len() - line.trim_start_matches(' ').len(), margin + HANGING_INDENT),
     };
-    let (mut wrapped, mut column, mut rest) = (String::new(), 0, line);
-    while !rest.is_empty() {
-        let (spaces, after) = rest.split_at(rest.len() - rest.trim_start_matches(' ').len());
-        let (word, after) = after.split_at(word_len(after));
-        let length = without_colours(word).chars().count();
-        if length > 0 && column > indent && column + spaces.len() + length > width {
-            wrapped.push('\n');
-            wrapped.push_str(&" ".repeat(indent));
-            column = indent;
-        } else {
-            wrapped.push_str(spaces);
-            column += spaces.len();
-        }
-        wrapped.push_str(word);
-        column += length;
-        rest = after;
-    }
-    wrapped
+    let ((prefix, text), indent) = (line.split_at(start), " ".repeat(indent));
+    let options = Options::new(width)
+        .initial_indent(prefix)
+        .subsequent_indent(&indent)
+        .break_words(false)
+        .word_splitter(WordSplitter::NoHyphenation)
+        .word_separator(WordSeparator::Custom(words));
+    // A prompt ends in a space.
+    textwrap::fill(text, options) + &text[text.trim_end_matches(' ').len()..]
+}
+
+/// Splits text into words, each with the spaces that follow it.
+fn words(mut text: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    Box::new(std::iter::from_fn(move || {
+        let rest = text[word_len(text)..].trim_start_matches(' ');
+        let word = &text[..text.len() - rest.len()];
+        text = rest;
+        (!word.is_empty()).then(|| Word::from(word))
+    }))
 }
 
 /// Returns the length in bytes of the first word. Text in backticks is not split, so that a command
@@ -83,8 +86,9 @@ fn word_len(text: &str) -> usize {
 /// Returns true for a quoted line of a source file or of a program's output, such as `14 | text` or
 /// `stderr | text`, and for the line that marks a position in it.
 fn is_quotation(line: &str) -> bool {
-    line.split_once('|')
-        .is_some_and(|(gutter, _)| gutter.starts_with(' ') && !gutter.trim().contains(' '))
+    line.split_once('|').is_some_and(|(gutter, _)| {
+        gutter.starts_with(|c: char| c == ' ' || c.is_ascii_digit()) && !gutter.trim().contains(' ')
+    })
 }
 
 fn without_colours(text: &str) -> String {
@@ -114,7 +118,8 @@ mod tests {
             ("note: /a/path/that/is/too/long", "note: /a/path/that/is/too/long"),
             ("hint: run `engine plan -v`.", "hint: run\n      `engine plan -v`."),
             ("a stray ` is no quotation", "a stray ` is no\nquotation"),
-            ("   14 | one two three four", "   14 | one two three four"),
+            ("14 | one two three four", "14 | one two three four"),
+            ("一二三四 五六七八 九十", "一二三四 五六七八\n九十"),
         ] {
             assert_eq!(wrap(text, 20), expected);
         }

@@ -184,15 +184,17 @@ fn installed_external_modules_are_no_findings() {
     assert_snapshot!(check(directory.path(), &["roles/a"]), @r"
     exit 0
     warning: `raw` always runs, whether or not the file exists
-      --> roles/a/tasks/main.yml:6:19
-       6 |   args: {creates: /x}
-         |                   ^^
+     --> roles/a/tasks/main.yml:6:19
+      |
+    6 |   args: {creates: /x}
+      |                   ^^
     hint: `command` and `shell` support `creates` and `removes`
 
     warning: unknown module `nowhere`
-      --> roles/a/tasks/main.yml:8:3
-       8 | - nowhere: {}
-         |   ^^^^^^^
+     --> roles/a/tasks/main.yml:8:3
+      |
+    8 | - nowhere: {}
+      |   ^^^^^^^
     hint: run `engine modules` to list the available modules
     hint: other modules are looked up in `library` next to the playbook or role, in collections, and in a locally installed ansible-core
 
@@ -215,15 +217,17 @@ fn standalone_role_may_rely_on_its_plays() {
     assert_snapshot!(check(directory.path(), &["roles/a"]), @r"
     exit 0
     warning: no handler is named `later` or listens to it
-      --> roles/a/tasks/main.yml:2:11
-       2 |   notify: later
-         |           ^^^^^
+     --> roles/a/tasks/main.yml:2:11
+      |
+    2 |   notify: later
+      |           ^^^^^
     note: unless the play or another role in it defines the handler
 
     warning: `fetch` accepts `mode` but ignores it
-      --> roles/a/tasks/main.yml:3:35
-       3 | - fetch: {src: /x, dest: x, mode: '0600'}
-         |                                   ^^^^^^
+     --> roles/a/tasks/main.yml:3:35
+      |
+    3 | - fetch: {src: /x, dest: x, mode: '0600'}
+      |                                   ^^^^^^
     hint: set the mode in a `file` task with `delegate_to: localhost` and `become: false`
 
     2 tasks in 2 files: 0 errors, 2 warnings
@@ -244,21 +248,24 @@ fn filters_and_tests_must_exist() {
     assert_snapshot!(check(directory.path(), &["site.yml"]), @r#"
     exit 1
     error: there is no filter `too_json`
-      --> site.yml:4:14
-       4 |     - debug: msg="{{ 1 | too_json }} {{ 2 | some.where.else }}"
-         |              ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^
+     --> site.yml:4:14
+      |
+    4 |     - debug: msg="{{ 1 | too_json }} {{ 2 | some.where.else }}"
+      |              ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^
     hint: did you mean `to_json`?
 
     warning: there is no filter `some.where.else`
-      --> site.yml:4:14
-       4 |     - debug: msg="{{ 1 | too_json }} {{ 2 | some.where.else }}"
-         |              ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^
+     --> site.yml:4:14
+      |
+    4 |     - debug: msg="{{ 1 | too_json }} {{ 2 | some.where.else }}"
+      |              ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^
     hint: `engine galaxy collection install some.where` installs its collection
 
     error: there is no test `ood`
-      --> site.yml:5:13
-       5 |       when: 1 is ood
-         |             ^^^^^^^^
+     --> site.yml:5:13
+      |
+    5 |       when: 1 is ood
+      |             ^^^^^^^^
     hint: did you mean `odd`?
 
     1 task in 1 file: 2 errors, 1 warning
@@ -361,31 +368,36 @@ fn valid_but_unintended_constructs_are_reported() {
     assert_snapshot!(check(directory.path(), &["-i", "hosts", "site.yaml"]), @r#"
     exit 1
     warning: no host or group matches `wbe`
-      --> site.yaml:1:10
-       1 | - hosts: wbe
-         |          ^^^
+     --> site.yaml:1:10
+      |
+    1 | - hosts: wbe
+      |          ^^^
     hint: did you mean `web`?
 
     error: argument `state` of `service` must be one of started, stopped, restarted, reloaded, not "runing"
-      --> site.yaml:3:37
-       3 |     - service: {name: nginx, state: runing}
-         |                                     ^^^^^^
+     --> site.yaml:3:37
+      |
+    3 |     - service: {name: nginx, state: runing}
+      |                                     ^^^^^^
 
     error: argument `state` of `file` must be one of absent, directory, file, hard, link, touch, not "foldr"
-      --> site.yaml:4:60
-       4 |     - file: {path: "/srv/{{ inventory_hostname }}", state: foldr}
-         |                                                            ^^^^^
+     --> site.yaml:4:60
+      |
+    4 |     - file: {path: "/srv/{{ inventory_hostname }}", state: foldr}
+      |                                                            ^^^^^
 
     warning: `mode: 644` is a decimal number, which Ansible reads as the mode 1204
-      --> site.yaml:5:46
-       5 |     - copy: {content: x, dest: /srv/x, mode: 644}
-         |                                              ^^^
+     --> site.yaml:5:46
+      |
+    5 |     - copy: {content: x, dest: /srv/x, mode: 644}
+      |                                              ^^^
     hint: write `mode: "0644"`
 
     error: `template` has no argument `notify`
-      --> site.yaml:9:9
-       9 |         notify: reload
-         |         ^^^^^^
+     --> site.yaml:9:9
+      |
+    9 |         notify: reload
+      |         ^^^^^^
     hint: `notify` is a task keyword: indent it to the same level as `template`
 
     4 tasks in 1 file: 3 errors, 2 warnings

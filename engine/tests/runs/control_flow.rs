@@ -197,6 +197,27 @@ fn too_many_lines_of_output_fail_only_a_task_that_registers_them() {
 }
 
 #[test]
+fn a_loop_registers_a_limited_amount_of_output() {
+    let task = "- {shell: 'printf %50000000s x', loop: [1, 2, 3], register: result}";
+    let output =
+        project(&play(&format!("\n  {task}")).replace("hosts: all", "hosts: a"), &[]).run(3, APPLY);
+    assert!(output.contains("more than the 128 MiB that can be registered"), "{output:.900}");
+}
+
+#[test]
+fn files_that_would_exhaust_memory_are_refused_unread() {
+    for (task, limit) in [("slurp: {src: FILE}", 64), ("lineinfile: {path: FILE, line: a}", 256)] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        file.as_file().set_len(2 << 30).unwrap();
+        let task = task.replace("FILE", file.path().to_str().unwrap());
+        let site = format!("- {{hosts: a, gather_facts: false, tasks: [{{{task}}}]}}");
+        let output = project(&site, &[]).run(3, APPLY);
+        let message = format!("has 2048 MiB, but this task reads at most {limit} MiB");
+        assert!(output.contains(&message), "{output}");
+    }
+}
+
+#[test]
 fn a_fatal_failure_also_stops_hosts_that_had_ended_the_play() {
     for keyword in ["any_errors_fatal", "run_once"] {
         let first = play(&format!(

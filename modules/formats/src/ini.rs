@@ -8,13 +8,22 @@ pub struct Line<'a> {
     pub text: &'a str,
     /// Whether the line starts with a space or a tab.
     pub is_indented: bool,
+    /// The number of blank lines between this line and the previous one.
+    pub blank_lines_before: usize,
 }
 
 /// Returns the lines of a file, except for blank lines and those that start with `#` or `;`.
 pub fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
-    text.lines()
-        .map(|line| Line { text: line.trim(), is_indented: line.starts_with([' ', '\t']) })
-        .filter(|line| !line.text.is_empty() && !line.text.starts_with(['#', ';']))
+    let mut blank_lines = 0;
+    text.lines().filter_map(move |line| {
+        let (text, is_indented) = (line.trim(), line.starts_with([' ', '\t']));
+        blank_lines += usize::from(text.is_empty());
+        (!text.is_empty() && !text.starts_with(['#', ';'])).then(|| Line {
+            text,
+            is_indented,
+            blank_lines_before: std::mem::take(&mut blank_lines),
+        })
+    })
 }
 
 impl<'a> Line<'a> {

@@ -2,8 +2,9 @@
 //! regular expressions. Nothing here reads or changes a host.
 
 pub mod authorized_keys;
-pub mod calendar;
 pub mod command_line;
+pub mod compression;
+pub mod crypt;
 pub mod digest;
 pub mod exact_json;
 pub mod ini;
@@ -11,12 +12,15 @@ pub mod json_numbers;
 pub mod key_document;
 pub mod key_id;
 pub mod openpgp;
+pub mod paths;
 pub mod percent;
 pub mod program_path;
 pub mod python_ini;
 pub mod python_regex;
+pub mod random;
 pub mod sealed_stream;
 pub mod shell;
 pub mod size;
 pub mod test_support;
+pub mod text;
 pub mod xml;

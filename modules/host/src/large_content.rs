@@ -2,6 +2,7 @@
 //! temporary file above a size limit.
 
 use memmap2::Mmap;
+use protocol::outcome::Failure;
 use protocol::wire;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fs::File;
@@ -12,6 +13,22 @@ use std::sync::Arc;
 
 /// The maximum number of bytes held in memory.
 pub(crate) const MAX_IN_MEMORY_BYTES: usize = 8 << 20;
+
+/// The size of the largest file that a module reads into memory, to edit or parse it.
+pub(crate) const MAX_READ_BYTES: usize = 256 << 20;
+
+/// Fails if `subject` has more than `limit` bytes, and so would take too much of the host's memory.
+///
+/// # Errors
+/// The size exceeds the limit.
+pub fn require_size(subject: &str, size: u64, limit: usize) -> Result<(), Failure> {
+    if size <= limit as u64 {
+        return Ok(());
+    }
+    let (size, limit) = (size.div_ceil(1 << 20), limit >> 20);
+    let message = format!("{subject} has {size} MiB, but this task reads at most {limit} MiB");
+    Err(Failure::new(message).hint("`copy`, `fetch` and `get_url` transfer files of any size"))
+}
 
 /// A cheaply cloneable byte buffer, or a slice of one.
 #[derive(Clone)]

@@ -34,7 +34,6 @@ pub mod system;
 pub mod test_support;
 pub mod traits;
 
-pub use ::formats::calendar::CivilTime;
 pub use accounts::lookup::AccountResolver;
 pub use calls::abstract_socket_address;
 pub use command::{Command, Output};
@@ -182,7 +181,7 @@ pub struct Host {
     python: processes::python::PythonPool,
     blobs: Box<dyn BlobSource>,
     /// The function that sends HTTP requests.
-    http_client: clients::http::SendRequestFn,
+    http_client: clients::http::Client,
 }
 
 /// What the current module run has found or done so far.
@@ -204,11 +203,10 @@ impl Host {
     /// Creates a host that gets file content from `blobs`. It starts in overlay mode: writes are
     /// simulated in memory, as in a plan, and do not affect the machine.
     pub fn new(blobs: Box<dyn BlobSource>) -> Host {
-        Host { http_client: clients::http::send_request, ..Host::without_http(blobs) }
+        Host { http_client: clients::http::Client::FULL, ..Host::without_http(blobs) }
     }
 
-    /// Like `new`, but without an HTTP client. With TLS, that client makes up a fifth of the core
-    /// agent's size, and it is linked only if referenced.
+    /// Like `new`, but without an HTTP client.
     pub fn without_http(blobs: Box<dyn BlobSource>) -> Host {
         Host {
             run: ModuleRun::default(),
@@ -228,9 +226,7 @@ impl Host {
             programs: ProgramContext::in_current_dir(),
             python: processes::python::PythonPool::default(),
             blobs,
-            http_client: |_| {
-                Err(clients::http::HttpError::Request("this agent has no HTTP client".to_owned()))
-            },
+            http_client: clients::http::Client::NONE,
         }
     }
 

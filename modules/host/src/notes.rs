@@ -22,6 +22,12 @@ pub fn read_note(host: &mut Host, subject: &str) -> Option<String> {
     }
 }
 
+/// Returns every note. [`read_note`] reports a file that cannot be read.
+pub(crate) fn read_all_notes() -> impl Iterator<Item = String> {
+    let notes = store::state_file_path(FILE).and_then(|file| store::read::<Notes>(&file).ok());
+    notes.unwrap_or_default().into_values()
+}
+
 /// In an apply, replaces the note on a subject. `None` removes it.
 pub fn write_note(host: &mut Host, subject: &str, note: Option<String>) {
     if !host.is_live() || read_note(host, subject) == note {

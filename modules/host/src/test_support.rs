@@ -111,6 +111,9 @@ impl TestHost {
                         "{name} -> {}",
                         fs::read_link(&entry).expect("a link").display()
                     ));
+                } else if !meta.is_file() {
+                    // Reading a pipe would wait for a writer.
+                    out.push(format!("{name}| {mode:o}"));
                 } else {
                     out.push(format!(
                         "{name} {mode:o} {}",

@@ -1,4 +1,7 @@
-//! Shell patterns with `*`, `?` and `[…]`, as in `fnmatch`.
+//! Shell patterns with `*`, `?` and `[…]`, as in Python's `fnmatch`. Only `!` negates a set.
+//!
+//! The crates `glob` and `globset` reject patterns that Ansible accepts, such as `[x` or `a**b`, or
+//! let `^` negate a set.
 
 /// Returns true if a pattern matches the whole name. `*` also matches slashes.
 pub fn matches(pattern: &str, name: &str) -> bool {
@@ -23,6 +26,23 @@ pub fn matches(pattern: &str, name: &str) -> bool {
     pattern.chars().all(|c| c == '*')
 }
 
+/// Like [`matches`], for a pattern in which only `*` is special.
+pub fn matches_stars(pattern: &str, name: &str) -> bool {
+    if !pattern.contains(['[', '?']) {
+        return matches(pattern, name);
+    }
+    matches(&pattern.replace('[', "[[]").replace('?', "[?]"), name)
+}
+
+/// Like [`matches`], for a path: no wildcard matches a slash, or the dot that starts a name.
+pub fn matches_path(pattern: &str, path: &str) -> bool {
+    let is_match = |(pattern, name): (&str, &str)| {
+        (pattern.starts_with('.') || !name.starts_with('.')) && matches(pattern, name)
+    };
+    pattern.split('/').count() == path.split('/').count()
+        && pattern.split('/').zip(path.split('/')).all(is_match)
+}
+
 /// Returns the rest of a pattern if its first element matches this character; otherwise `None`.
 fn match_first_element(pattern: &str, c: char) -> Option<&str> {
     let first = pattern.chars().next()?;
@@ -40,7 +60,7 @@ fn match_first_element(pattern: &str, c: char) -> Option<&str> {
 /// Parses a bracket expression from just after its `[`. Returns whether it is negated, its members,
 /// and the rest of the pattern; `None` if it is unclosed.
 fn parse_set(text: &str) -> Option<(bool, &str, &str)> {
-    let members = text.strip_prefix(['!', '^']);
+    let members = text.strip_prefix('!');
     let (inverted, members) = (members.is_some(), members.unwrap_or(text));
     // A `]` at the very start is a member of the set.
     let first = members.chars().next()?.len_utf8();
@@ -69,7 +89,14 @@ fn set_contains(set: &str, c: char) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::matches;
+    use super::*;
+
+    #[test]
+    fn paths_and_plain_stars() {
+        assert!(matches_path("/a/*/.b*", "/a/x/.bc") && !matches_path("/a/*", "/a/x/y"));
+        assert!(!matches_path("*", ".hidden"));
+        assert!(matches_stars("[a]?*", "[a]?.yml") && !matches_stars("[a]?*", "ab.yml"));
+    }
 
     #[test]
     fn patterns() {
@@ -79,6 +106,9 @@ mod tests {
             ("[ab]x", "bx", true),
             ("[!ab]x", "bx", false),
             ("[!ab]x", "cx", true),
+            ("[^a]*.log", "a1.log", true),
+            ("[^a]*.log", "b1.log", false),
+            ("a**b", "axb", true),
             ("a!", "a!", true),
             ("a.c", "abc", false),
             ("*.json", "genesis.json", true),

@@ -2,6 +2,7 @@
 //! slows down the first connection to every host.
 
 use contract::module::Module;
+use host::services::systemd::Readiness;
 use protocol::wire::{Inspection, Operation, Request};
 
 const CORE: &[Module] = &[
@@ -31,13 +32,16 @@ const CORE: &[Module] = &[
     system::services::systemd::MODULE,
 ];
 
+const SERVICES: [&str; 2] =
+    [system::services::service::MODULE.name, system::services::systemd::MODULE.name];
+
 /// Returns the core module with this short name.
 pub(super) fn find(name: &str) -> Option<&'static Module> {
     CORE.iter().find(|module| module.name == name || module.aliases.contains(&name))
 }
 
 /// Returns true if the core agent can handle a request. It cannot download anything, so an argument
-/// with a URL needs the full agent.
+/// with a URL needs the full agent, and so does a service that may have a `ready_url`.
 pub(super) fn can_handle(request: &Request) -> bool {
     let has_url = request
         .args
@@ -46,7 +50,9 @@ pub(super) fn can_handle(request: &Request) -> bool {
         .any(|text| text.contains("://"));
     match &request.operation {
         Operation::RunModule | Operation::Inspect(Inspection::PresentChanges) => {
-            find(&request.module).is_some() && !has_url
+            let is_service = |module: &Module| SERVICES.contains(&module.name);
+            let waits_for_url = |module| is_service(module) && Readiness::any_has_url();
+            find(&request.module).is_some_and(|module| !has_url && !waits_for_url(module))
         }
         Operation::QueryLedger(query) => !query.needs_full_agent,
         Operation::JournalOnly => true,

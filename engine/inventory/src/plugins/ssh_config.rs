@@ -59,7 +59,7 @@ fn read(
     block_hosts: &mut Vec<String>,
     found: &mut Hosts,
 ) -> services::Result<()> {
-    let text = std::fs::read_to_string(path).map_err(|e| {
+    let text = formats::text::read(path).map_err(|e| {
         Box::new(
             Failure::new(format!("cannot read the ssh configuration {}", path.display()))
                 .note(e.to_string()),
@@ -105,34 +105,11 @@ fn read(
     Ok(())
 }
 
-/// Returns the files for an `Include` argument. Relative paths are resolved against `~/.ssh`, and
-/// the last component may contain a wildcard.
+/// Returns the files for an `Include` argument. Relative paths are resolved against `~/.ssh`.
 fn included_files(include: &str, environment: &Environment) -> Vec<PathBuf> {
     let path = environment.expand_path(include);
     let path = if path.is_absolute() { path } else { environment.expand_path("~/.ssh").join(path) };
-    let pattern =
-        path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let Some((prefix, suffix)) = pattern.split_once('*') else {
-        return Some(path).filter(|path| path.exists()).into_iter().collect();
-    };
-    let is_match = |name: &str| {
-        name.len() >= prefix.len() + suffix.len()
-            && name.starts_with(prefix)
-            && name.ends_with(suffix)
-            && !name.starts_with('.')
-    };
-    let entries = path
-        .parent()
-        .and_then(|directory| std::fs::read_dir(directory).ok())
-        .into_iter()
-        .flatten()
-        .flatten();
-    let mut files: Vec<PathBuf> = entries
-        .filter(|entry| is_match(&entry.file_name().to_string_lossy()))
-        .map(|entry| entry.path())
-        .collect();
-    files.sort();
-    files
+    language::template::glob(&path)
 }
 
 /// Turns the `Host` entries that pass `filters` into inventory hosts.

@@ -92,7 +92,7 @@ pub(super) fn fetch_state(options: &Options<'_>) -> Result<Value> {
         };
         let path =
             std::path::absolute(options.environment.expand_path(&file)).map_err(read_error)?;
-        match parse_assignments(&std::fs::read_to_string(&path).map_err(read_error)?) {
+        match parse_assignments(&formats::text::read(&path).map_err(read_error)?) {
             Some(assignments) => config.extend(assignments),
             None => reason = Some(format!("the syntax of {file}")),
         }
@@ -118,9 +118,7 @@ fn parse_assignments(text: &str) -> Option<Config> {
     let is_comment =
         |text: &str| text.is_empty() || text.starts_with('#') || text.starts_with("//");
     let mut config = Config::new();
-    for line in
-        text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !is_comment(line))
-    {
+    for line in text.lines().map(str::trim).filter(|line| !is_comment(line)) {
         let (name, value) = line.split_once('=')?;
         let value = value.trim_start();
         let (value, rest) = match value.strip_prefix('"') {
@@ -190,7 +188,7 @@ fn project_state(project: &Path, options: &Options<'_>) -> Result<Value> {
             Failure::new(format!("cannot read {}", data.join(name).display())).note(why),
         )
     };
-    let read_data_file = |name: &str| match std::fs::read_to_string(data.join(name)) {
+    let read_data_file = |name: &str| match formats::text::read(data.join(name)) {
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),
         text => text.map(Some).map_err(|e| read_error(name, e.to_string())),
     };

@@ -3,15 +3,12 @@
 use super::Diagnostic;
 use crate::printable;
 use crate::source::SourceLocation;
+use annotate_snippets::{AnnotationKind, Group, Level, Snippet};
 use anstyle::{AnsiColor, Style};
 use std::fmt::Write;
 
-/// Maximum columns shown of a source line. Longer lines are truncated around the highlighted text.
+/// Longer source lines are truncated around the highlighted text.
 const MAX_LINE_COLUMNS: usize = 160;
-/// Columns kept before the highlighted text when a line is truncated.
-const CONTEXT_COLUMNS: usize = 60;
-/// The spaces that a tab expands to.
-const TAB: &str = "    ";
 
 const BOLD: Style = Style::new().bold();
 const FRAME: Style = AnsiColor::Blue.on_default().bold();
@@ -96,93 +93,45 @@ impl Renderer {
     /// Writes the location and its source line, with carets and the label below. The line is
     /// omitted if the source is secret.
     fn write_snippet(&mut self, location: &SourceLocation, label: Option<&str>) {
-        self.write_styled(FRAME, "  -->");
-        let _ = writeln!(self.out, " {}", escape_control_chars(&location.to_string()));
         let Some(line) =
             location.source.line(location.line).filter(|_| !location.source.is_secret())
         else {
+            self.write_styled(FRAME, "  -->");
+            let _ = writeln!(self.out, " {}", escape_control_chars(&location.to_string()));
             return label.iter().for_each(|label| self.write_labelled_line(BOLD, "note", label));
         };
         let line = protocol::url_passwords::mask(line);
-        let snippet = SnippetLine::new(&line, location.column as usize, location.length as usize);
-        let number = location.line.to_string();
-        self.write_styled(FRAME, &format!("   {number} |"));
-        let _ = writeln!(self.out, " {}", snippet.text.trim_end());
-        self.write_styled(FRAME, &format!("   {:width$} |", "", width = number.len()));
-        let _ = write!(self.out, " {}", " ".repeat(snippet.start));
-        let carets = "^".repeat(snippet.width);
-        let label = label.map(escape_control_chars).unwrap_or_default();
-        let label = label.trim_end();
-        self.write_styled(
-            self.severity_style,
-            if label.is_empty() {
-                carets
-            } else {
-                format!("{carets} {}", label.replace('\n', " "))
-            }
-            .as_str(),
-        );
+        let (line, span) = escape_line(&line, location.column as usize, location.length as usize);
+        let label = label.map(|label| escape_control_chars(label).trim_end().replace('\n', " "));
+        let snippet = Snippet::source(line)
+            .path(escape_control_chars(&location.source.path().to_string_lossy()))
+            .line_start(location.line as usize)
+            .annotation(AnnotationKind::Primary.span(span).label(label));
+        let mut renderer = annotate_snippets::Renderer::plain().term_width(MAX_LINE_COLUMNS);
+        if self.colour {
+            renderer = renderer.line_num(FRAME).error(self.severity_style);
+        }
+        self.out += &renderer.render(&[Group::with_level(Level::ERROR).element(snippet)]);
         self.out.push('\n');
     }
 }
 
-/// A source line formatted for the terminal, and the position of its highlighted text.
-struct SnippetLine {
-    text: String,
-    start: usize,
-    width: usize,
-}
-
-impl SnippetLine {
-    /// Formats a line. `column` is 1-based and counts characters; positions past the end of the
-    /// line are clamped to it.
-    fn new(line: &str, column: usize, length: usize) -> SnippetLine {
-        let line = line.trim_end_matches(['\r', '\n']);
-        let first = column.saturating_sub(1);
-        let (mut text, mut start, mut end) = (String::new(), None, None);
-        let (mut columns, mut previous_char) = (0, None);
-        for (index, character) in line.chars().enumerate() {
-            if index == first {
-                start = Some(columns);
-            }
-            if index == first.saturating_add(length) {
-                end = Some(columns);
-            }
-            let length_before = text.len();
-            match character {
-                '\t' => text.push_str(TAB),
-                c => printable::push_escaped(&mut text, previous_char, c),
-            }
-            columns += text[length_before..].chars().count();
-            previous_char = Some(character);
+/// Escapes the control characters in a source line, and returns the highlighted bytes of the result.
+/// `column` starts at 1, and both it and `length` count characters.
+fn escape_line(line: &str, column: usize, length: usize) -> (String, std::ops::Range<usize>) {
+    let (mut text, mut offsets, mut previous) = (String::new(), Vec::new(), None);
+    for character in line.trim_end_matches(['\r', '\n']).chars() {
+        offsets.push(text.len());
+        match character {
+            '\t' => text.push(character),
+            _ => printable::push_escaped(&mut text, previous, character),
         }
-        let start = start.unwrap_or(columns);
-        let width = end.unwrap_or(columns).saturating_sub(start).max(1);
-        SnippetLine { text, start, width }.truncate_around_highlight()
+        previous = Some(character);
     }
-
-    /// Truncates a line longer than `MAX_LINE_COLUMNS` columns around the highlighted text, marking
-    /// each cut with `…`.
-    fn truncate_around_highlight(self) -> SnippetLine {
-        let columns = self.text.chars().count();
-        if columns <= MAX_LINE_COLUMNS {
-            return self;
-        }
-        let skipped = if self.start + self.width <= MAX_LINE_COLUMNS {
-            0
-        } else {
-            self.start.saturating_sub(CONTEXT_COLUMNS)
-        };
-        let lead = if skipped > 0 { "… " } else { "" };
-        let kept: String = self.text.chars().skip(skipped).take(MAX_LINE_COLUMNS).collect();
-        let tail = if skipped + MAX_LINE_COLUMNS < columns { " …" } else { "" };
-        let start = self.start - skipped + lead.chars().count();
-        SnippetLine {
-            text: format!("{lead}{kept}{tail}"),
-            start,
-            width: self.width.min(MAX_LINE_COLUMNS.saturating_sub(self.start - skipped)).max(1),
-        }
-    }
+    let offset = |index: usize| offsets.get(index).copied().unwrap_or(text.len());
+    let first = column.saturating_sub(1);
+    let span = offset(first)..offset(first.saturating_add(length));
+    (text, span)
 }
 
 /// Escapes terminal control characters in text that comes from files or hosts.
@@ -210,8 +159,9 @@ mod tests {
         insta::assert_snapshot!(error.render(false), @r"
         error: unknown argument for `file`
           --> site.yaml:14:7
-           14 |       owners: root
-              |       ^^^^^^ `file` has no argument `owners`
+           |
+        14 |       owners: root
+           |       ^^^^^^ `file` has no argument `owners`
         note: in role `web`
               included from site.yaml:3
         hint: did you mean `owner`?
@@ -241,21 +191,23 @@ mod tests {
                 .at(&place(text, line, column, length))
                 .label("l")
                 .render(false);
-            lines.lines().skip(2).map(str::to_owned).collect::<Vec<_>>()
+            lines
+                .lines()
+                .skip(2)
+                .filter(|line| *line != "  |")
+                .map(str::to_owned)
+                .collect::<Vec<_>>()
         };
-        assert_eq!(drawn("a: b", 1, 4, 1), ["   1 | a: b", "     |    ^ l"]);
-        assert_eq!(drawn("a: b", 1, 99, 99), ["   1 | a: b", "     |     ^ l"]);
-        assert_eq!(drawn("a: b", 1, 0, 0), ["   1 | a: b", "     | ^ l"]);
-        assert_eq!(drawn("a: b", 1, u32::MAX, u32::MAX), ["   1 | a: b", "     |     ^ l"]);
+        assert_eq!(drawn("a: b", 1, 4, 1), ["1 | a: b", "  |    ^ l"]);
+        assert_eq!(drawn("a: b", 1, 99, 99), ["1 | a: b", "  |     ^ l"]);
+        assert_eq!(drawn("a: b", 1, 0, 0), ["1 | a: b", "  | ^ l"]);
+        assert_eq!(drawn("a: b", 1, u32::MAX, u32::MAX), ["1 | a: b", "  |     ^ l"]);
         assert_eq!(drawn("a: b", 9, 1, 1), ["note: l"]);
         assert_eq!(drawn("a: b", 0, 0, 0), ["note: l"]);
         assert_eq!(drawn("", 1, 1, 0), ["note: l"]);
-        assert_eq!(drawn("ä: öü", 1, 4, 2), ["   1 | ä: öü", "     |    ^^ l"]);
-        assert_eq!(drawn("\ta:\tb", 1, 5, 1), ["   1 |     a:    b", "     |           ^ l"]);
-        assert_eq!(
-            drawn("a: \u{1b}[2Jb\r\n", 1, 4, 1),
-            ["   1 | a: \\u{1b}[2Jb", "     |    ^^^^^^ l"]
-        );
+        assert_eq!(drawn("ä: öü", 1, 4, 2), ["1 | ä: öü", "  |    ^^ l"]);
+        assert_eq!(drawn("\ta:\tb", 1, 5, 1), ["1 |     a:    b", "  |           ^ l"]);
+        assert_eq!(drawn("a: \u{1b}[2Jb\r\n", 1, 4, 1), ["1 | a: \\u{1b}[2Jb", "  |    ^^^^^^ l"]);
         let long = format!("{}x: y{}", "ä".repeat(500), "b".repeat(500));
         let lines = drawn(&long, 1, 501, 1);
         assert_eq!(

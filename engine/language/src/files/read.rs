@@ -1,6 +1,6 @@
 //! Reads source files and builds diagnostics for files that cannot be read.
 
-use super::{decode, encrypted, inputs};
+use super::{encrypted, inputs};
 use crate::diagnostic::{Diagnostic, Result};
 use crate::source::{Source, SourceLocation};
 use std::path::{Path, PathBuf};
@@ -24,10 +24,10 @@ impl Source {
         if let Some(identity) = encrypted::identify_git_crypt(path, &bytes) {
             return Ok(encrypted::substitute(path, &identity));
         }
-        match decode::decode_text(bytes) {
-            Ok(text) => Ok(Source::new(path, text)),
-            Err(error) => Err(Box::new(encoding_error(path, &error))),
-        }
+        let text = formats::text::decode(&bytes).map_err(|_| encoding_error(path, &bytes))?;
+        // The parsers do not end a line at a carriage return alone.
+        let has_only_returns = text.contains('\r') && !text.contains('\n');
+        Ok(Source::new(path, if has_only_returns { text.replace('\r', "\n") } else { text }))
     }
 }
 
@@ -104,19 +104,15 @@ fn not_found_error(path: &Path) -> Diagnostic {
 
 /// Returns the error for a file that cannot be decoded as text, pointing at the first invalid byte
 /// if possible.
-fn encoding_error(path: &Path, error: &decode::DecodeError) -> Diagnostic {
+fn encoding_error(path: &Path, bytes: &[u8]) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` is not UTF-8 text", path.display()));
-    let (bytes, valid_len) = match error {
-        decode::DecodeError::Utf8(bytes, valid_len) => (bytes, *valid_len),
-        decode::DecodeError::ByteOrderMark(encoding) => {
-            return diagnostic.hint(format!(
-                "it looks like {encoding}, but is corrupt or truncated; save it as UTF-8"
-            ));
-        }
-    };
-    if bytes.contains(&0) {
+    if encoding_rs::Encoding::for_bom(bytes).is_some_and(|(it, _)| it != encoding_rs::UTF_8) {
+        return diagnostic
+            .hint("it looks like UTF-16, but is corrupt or truncated; save it as UTF-8");
+    } else if bytes.contains(&0) {
         return diagnostic.hint("it looks like a binary file");
     }
+    let valid_len = encoding_rs::Encoding::utf8_valid_up_to(bytes);
     let (text, byte) = (
         String::from_utf8_lossy(&bytes[..valid_len]),
         bytes.get(valid_len).copied().unwrap_or_default(),
@@ -165,5 +161,8 @@ mod tests {
             Some((2, 2))
         );
         assert_eq!(Source::read(at("wide")).unwrap().text(), "a");
+        let decoded = |bytes: &[u8]| Source::decode(&at("hosts"), bytes.to_vec()).unwrap();
+        assert_eq!(decoded(b"[web]\rone").text(), "[web]\none");
+        assert_eq!(decoded(b"a\r\nb\rc\n").text(), "a\r\nb\rc\n");
     }
 }

@@ -7,8 +7,7 @@ use ctr::Ctr128BE;
 use hmac::{Hmac, KeyInit, Mac};
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
 use sha2::Sha256;
-use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self};
 use std::num::NonZeroU32;
 
 const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(10_000).expect("the round count is not zero");
@@ -53,9 +52,7 @@ impl Keys {
 
 /// Returns 32 random bytes.
 pub(super) fn random_salt() -> io::Result<[u8; 32]> {
-    let mut salt = [0; 32];
-    File::open("/dev/urandom")?.read_exact(&mut salt)?;
-    Ok(salt)
+    formats::random::bytes()
 }
 
 /// Returns the encrypted bytes and their HMAC.

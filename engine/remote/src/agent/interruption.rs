@@ -5,7 +5,6 @@ use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::locks::lock;
 use protocol::wire::{FromAgent, Request, Response, ToAgent};
-use std::io::Read;
 use tokio::sync::oneshot;
 
 /// A copy of a request, and how many more connections may be tried for it.
@@ -108,9 +107,7 @@ impl Agent {
 }
 
 fn random_token() -> Result<String> {
-    let mut bytes = [0; 16];
-    let read = std::fs::File::open("/dev/urandom").and_then(|mut file| file.read_exact(&mut bytes));
-    read.map_err(|error| {
+    let bytes = formats::random::bytes::<16>().map_err(|error| {
         Diagnostic::new(Kind::System, "cannot read random bytes").note(error.to_string())
     })?;
     Ok(HEXLOWER.encode(&bytes))

@@ -69,7 +69,7 @@ impl JobEvents {
     }
 
     /// Starts job events for this playbook and emits `playbook_on_start`. Returns `None` without
-    /// listeners, or if `/dev/urandom` is unreadable.
+    /// listeners, or if the system has no random bytes.
     pub fn start_with_listeners(
         playbook: &str,
         listeners: Vec<Box<dyn Listener>>,
@@ -77,10 +77,7 @@ impl JobEvents {
         if listeners.is_empty() {
             return None;
         }
-        let mut state = State::default();
-        std::fs::File::open("/dev/urandom")
-            .and_then(|mut file| std::io::Read::read_exact(&mut file, &mut state.seed))
-            .ok()?;
+        let state = State { seed: formats::random::bytes().ok()?, ..State::default() };
         let events = JobEvents {
             listeners,
             playbook: playbook.to_owned(),

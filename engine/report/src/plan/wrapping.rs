@@ -1,6 +1,7 @@
 //! Wraps a line of several items with a hanging indent.
 
 use std::io::IsTerminal;
+use unicode_width::UnicodeWidthStr;
 
 /// A line that wraps as items are appended.
 pub(crate) struct WrappedLine {
@@ -24,7 +25,7 @@ impl WrappedLine {
     ) -> WrappedLine {
         WrappedLine {
             text: format!("{:margin$}{}", "", paint(words)),
-            column: margin + words.chars().count(),
+            column: margin + words.width(),
             continuation_indent,
             width,
             splits_items: std::io::stdout().is_terminal(),
@@ -34,7 +35,7 @@ impl WrappedLine {
     /// Appends `separator` and `words`, which are not split. If they do not fit, the line wraps
     /// after the separator.
     fn add_painted(&mut self, separator: &str, words: &str, paint: impl Fn(&str) -> String) {
-        let length = words.chars().count();
+        let length = words.width();
         // Leave room for a trailing comma.
         if self.column + separator.len() + length >= self.width
             && self.column > self.continuation_indent
@@ -63,7 +64,7 @@ impl WrappedLine {
         sentence: &str,
         paint: impl Fn(&str) -> String,
     ) {
-        if self.continuation_indent + sentence.chars().count() < self.width {
+        if self.continuation_indent + sentence.width() < self.width {
             return self.add_painted(separator, sentence, paint);
         }
         let mut separator = separator;
@@ -93,9 +94,9 @@ impl WrappedLine {
     /// Appends a name or an attribute. It is split only on a terminal, which would otherwise break
     /// it in the middle of a word. In a file it stays whole, so that it can be searched for.
     pub(crate) fn add_item(&mut self, separator: &str, item: &str, paint: impl Fn(&str) -> String) {
-        let fits = self.continuation_indent + item.chars().count() < self.width;
+        let fits = self.continuation_indent + item.width() < self.width;
         let is_first = self.column <= self.continuation_indent;
-        let fits_here = self.column + separator.len() + item.chars().count() <= self.width;
+        let fits_here = self.column + separator.len() + item.width() <= self.width;
         if !self.splits_items || fits_here || fits && !is_first {
             self.add_painted(separator, item, paint);
         } else {
@@ -115,7 +116,7 @@ impl WrappedLine {
 
     /// Appends a word. On a terminal, a path that is longer than a line is broken after a slash.
     fn add_word(&mut self, separator: &str, word: &str, paint: &impl Fn(&str) -> String) {
-        if !self.splits_items || self.continuation_indent + word.chars().count() < self.width {
+        if !self.splits_items || self.continuation_indent + word.width() < self.width {
             return self.add_painted(separator, word, paint);
         }
         let mut separator = separator;
@@ -126,7 +127,7 @@ impl WrappedLine {
 
     /// Returns true if `text` fits on the current line after two spaces.
     pub(crate) fn has_room_for(&self, text: &str) -> bool {
-        self.column + 2 + text.chars().count() < self.width
+        self.column + 2 + text.width() < self.width
     }
 
     /// Returns the finished text with a final newline.

@@ -582,7 +582,7 @@ fn skip_to_start_task(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
         [Some(task_name.to_string()), qualified_name]
             .into_iter()
             .flatten()
-            .any(|text| text == *name || inventory::matches_glob(&text, name))
+            .any(|text| text == *name || protocol::wildcard::matches(name, &text))
     };
     let Some(first) = steps.iter().position(is_start_task) else { return Vec::new() };
     *start_at = None;

@@ -154,8 +154,9 @@ impl Snapshot {
             format: String,
             version: u32,
         }
-        let bytes = std::fs::read(path).map_err(|e| language::files::file_read_error(path, &e))?;
-        let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
+        let text =
+            formats::text::read(path).map_err(|e| language::files::file_read_error(path, &e))?;
+        let bytes = text.as_bytes();
         let invalid = |reason: String| {
             let error = Diagnostic::input(format!("`{}` is not a valid snapshot", path.display()));
             Box::new(

@@ -176,7 +176,7 @@ impl Inspector {
                 && Path::new(&self.locations.relative_path(task_file))
                     .ends_with(self.locations.relative_path(selected_file))
         };
-        names.any(|name| name == selector || inventory::matches_glob(name, selector))
+        names.any(|name| name == selector || protocol::wildcard::matches(selector, name))
             || selector.rsplit_once(':').is_some_and(is_at_location)
     }
 

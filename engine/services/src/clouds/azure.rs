@@ -236,7 +236,7 @@ impl<'a> Account<'a> {
     fn client_assertion(&self, client: &str, url: &str) -> Result<Option<String>> {
         let read = |path: &str| {
             let path = self.environment.expand_path(path);
-            std::fs::read_to_string(&path).map_err(|e| {
+            formats::text::read(&path).map_err(|e| {
                 Box::new(
                     Failure::new(format!("cannot read {}", path.display())).note(e.to_string()),
                 )
@@ -395,9 +395,9 @@ fn read_credentials_file(
     profile: &str,
     environment: &Environment,
 ) -> HashMap<&'static str, String> {
-    let text = std::fs::read_to_string(environment.expand_path("~/.azure/credentials"))
-        .unwrap_or_default();
-    let mut values = python_ini::parse(text.trim_start_matches('\u{feff}'), &[]);
+    let text =
+        formats::text::read(environment.expand_path("~/.azure/credentials")).unwrap_or_default();
+    let mut values = python_ini::parse(&text, &[]);
     let fields = AUTH_OPTIONS.iter().map(|(field, _)| *field);
     fields
         .filter_map(|field| Some((field, values.remove(&(profile.to_owned(), field.to_owned()))?)))

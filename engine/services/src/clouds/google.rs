@@ -132,7 +132,7 @@ fn token_from_file(
     environment: &Environment,
 ) -> Result<String> {
     let path = environment.expand_path(file);
-    let text = std::fs::read_to_string(&path).map_err(|e| {
+    let text = formats::text::read(&path).map_err(|e| {
         Box::new(
             Failure::new(format!("cannot read the credentials {}", path.display()))
                 .note(e.to_string()),
@@ -148,12 +148,9 @@ fn token_from_json(
     options: &CredentialOptions,
     environment: &Environment,
 ) -> Result<String> {
-    let credentials: Json =
-        serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| {
-            Box::new(
-                Failure::new(format!("{source_name} contains no credentials")).note(e.to_string()),
-            )
-        })?;
+    let credentials: Json = serde_json::from_str(text).map_err(|e| {
+        Box::new(Failure::new(format!("{source_name} contains no credentials")).note(e.to_string()))
+    })?;
     let scopes = if options.scopes.is_empty() {
         CLOUD_PLATFORM_SCOPE.into()
     } else {

@@ -128,7 +128,7 @@ fn age_identities(environment: &Environment) -> Result<Vec<Identity>> {
     }
     if let Some(path) = environment.get("SOPS_AGE_KEY_FILE") {
         let path = environment.expand_path(path);
-        let text = std::fs::read_to_string(&path).map_err(|e| {
+        let text = formats::text::read(&path).map_err(|e| {
             Box::new(
                 Failure::new(format!("cannot read SOPS_AGE_KEY_FILE, {}", path.display()))
                     .note(e.to_string()),
@@ -142,7 +142,7 @@ fn age_identities(environment: &Environment) -> Result<Vec<Identity>> {
         "~/.config"
     });
     let default_keys =
-        std::fs::read_to_string(environment.expand_path(directory).join("sops/age/keys.txt"))
+        formats::text::read(environment.expand_path(directory).join("sops/age/keys.txt"))
             .unwrap_or_default();
     identities.extend(Identity::parse_all(&default_keys));
     Ok(identities)

@@ -285,10 +285,7 @@ fn local_hostnames() -> Vec<String> {
 }
 
 fn random_u64() -> u64 {
-    let mut bytes = [0; 8];
-    let read = std::fs::File::open("/dev/urandom")
-        .and_then(|mut file| std::io::Read::read_exact(&mut file, &mut bytes));
-    if read.is_ok() { u64::from_le_bytes(bytes) } else { std::process::id().into() }
+    formats::random::bytes().map_or_else(|_| std::process::id().into(), u64::from_le_bytes)
 }
 
 #[cfg(test)]

@@ -2,7 +2,8 @@
 
 use super::comparison::Revisions;
 use super::request::EvaluationRequest;
-use super::tree::{contains_dependencies, normalize};
+use super::tree::contains_dependencies;
+use formats::paths::normalize;
 use protocol::home::expand_home;
 use std::ffi::OsString;
 use std::io;

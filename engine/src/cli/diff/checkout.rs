@@ -1,7 +1,8 @@
 //! A copy of the base revision from which playbooks can be applied.
 
 use super::comparison::Revisions;
-use super::tree::{RevisionTree, contains_dependencies, normalize};
+use super::tree::{RevisionTree, contains_dependencies};
+use formats::paths::normalize;
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};

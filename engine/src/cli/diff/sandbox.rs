@@ -7,7 +7,7 @@ use language::diagnostic::{Diagnostic, Kind, Result};
 use std::path::PathBuf;
 
 /// The files that the evaluator itself needs. They contain nothing private.
-const SYSTEM_FILES: [&str; 3] = ["/dev/urandom", "/etc/localtime", "/usr/share/zoneinfo"];
+const SYSTEM_FILES: [&str; 2] = ["/etc/localtime", "/usr/share/zoneinfo"];
 
 /// Irrevocably keeps this process from starting programs, opening sockets, writing files and reading
 /// any but the `readable` ones. It must not have other threads yet.

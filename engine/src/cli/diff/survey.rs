@@ -15,8 +15,8 @@ mod syntax;
 mod targets;
 
 use crate::cli::diff::systems::Mentions;
-use crate::cli::diff::tree::normalize;
 use dependencies::RoleUpdate;
+use formats::paths::normalize;
 use index::Index;
 use inventories::Sources;
 use inventory::{Inventory, ReadOptions};

@@ -268,16 +268,3 @@ pub(super) fn contains_dependencies(directory: &Path) -> bool {
             is_dependency(child) || children(child).iter().any(|inner| is_dependency(inner))
         })
 }
-
-/// Removes `..` without following links, which an untrusted revision could point anywhere.
-pub(super) fn normalize(path: &Path) -> PathBuf {
-    let mut normal = PathBuf::new();
-    for part in path.components() {
-        if part == Component::ParentDir {
-            normal.pop();
-        } else {
-            normal.push(part);
-        }
-    }
-    normal
-}

@@ -177,7 +177,7 @@ impl Drift {
     fn ignore_rules(&self) -> Result<Vec<ResourcePattern>, Vec<Diagnostic>> {
         let mut rules = self.ignore.clone();
         let Some(file) = &self.ignore_file else { return Ok(rules) };
-        let text = std::fs::read_to_string(file)
+        let text = formats::text::read(file)
             .map_err(|e| vec![*language::files::file_read_error(file, &e)])?;
         for (number, line) in text
             .lines()

@@ -1,7 +1,7 @@
 //! The keys that controllers and workers use to authenticate each other, regardless of who runs the
 //! bus.
 
-use data_encoding::BASE64;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use language::diagnostic::{Diagnostic, Kind, Result};
 use language::files::file_read_error;
 use language::source::Source;
@@ -66,7 +66,7 @@ impl BusDirectory {
         if !path.exists() {
             self.generate_key(&path)?;
         }
-        Ok(BASE64.encode(&self.read_key_pair()?.public))
+        Ok(BASE64_STANDARD.encode(&self.read_key_pair()?.public))
     }
 
     fn generate_key(&self, path: &Path) -> Result<()> {
@@ -79,7 +79,7 @@ impl BusDirectory {
                 .to_owned();
         for (name, key) in [("private", &pair.private), ("public", &pair.public)] {
             // Writing to a `String` cannot fail.
-            let _ = writeln!(text, "{name} {}", BASE64.encode(key));
+            let _ = writeln!(text, "{name} {}", BASE64_STANDARD.encode(key));
         }
         let write = || {
             std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.0)?;
@@ -209,7 +209,7 @@ pub(super) fn parse_lines<T>(
         match words[..] {
             [] => {}
             [name, key, ref others @ ..] => {
-                let key = BASE64.decode(key.as_bytes()).ok().filter(|key| key.len() == 32);
+                let key = BASE64_STANDARD.decode(key.as_bytes()).ok().filter(|key| key.len() == 32);
                 let key = key.ok_or_else(|| {
                     invalid_line_error("a key is 44 characters long and ends with `=`")
                 })?;
@@ -255,7 +255,7 @@ mod tests {
         assert_eq!(
             (
                 directory.public_key().unwrap(),
-                BASE64.encode(&directory.read_key_pair().unwrap().public)
+                BASE64_STANDARD.encode(&directory.read_key_pair().unwrap().public)
             ),
             (public.clone(), public)
         );
@@ -270,7 +270,7 @@ mod tests {
     fn key_lists_are_read_in_common_encodings() {
         let dir = tempfile::tempdir().unwrap();
         let directory = BusDirectory::new(Some(dir.path().to_owned()));
-        let key = BASE64.encode(&[7; 32]);
+        let key = BASE64_STANDARD.encode([7; 32]);
         let text = format!("# ours\n\n  east-1 {key}  # by the door\nwest.example.org\t{key}\n");
         let utf16: Vec<u8> = [0xff, 0xfe]
             .into_iter()

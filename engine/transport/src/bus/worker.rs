@@ -12,7 +12,7 @@ use super::streams::STREAM_WINDOW_BYTES;
 use super::tunnel::{MAX_CHUNK_BYTES, Tunnel, Uplink};
 use crate::{Channel, Connection, ConnectionKind, Transport, raise_open_file_limit};
 use async_nats::{Message, Subscriber};
-use data_encoding::BASE64;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use language::diagnostic::{Diagnostic, Kind, Result};
@@ -179,7 +179,7 @@ impl Worker {
         if !trusted.iter().any(|line: &NamedKey| line.key == key) {
             return Err(format!(
                 "it does not trust this controller: {} is not in its file `controllers`",
-                BASE64.encode(&key)
+                BASE64_STANDARD.encode(&key)
             ));
         }
         let mut noise = vec![0; 1024];

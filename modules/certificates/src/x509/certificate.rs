@@ -10,7 +10,6 @@ use crate::x509::asn1::names;
 use crate::x509::asn1::names::Encoding;
 use contract::{arguments, module};
 use host::Host;
-use host::processes::environment::civil_from_days;
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
@@ -114,9 +113,9 @@ fn parse_der(der: &[u8]) -> Option<ParsedFields> {
 
 /// Formats seconds since 1970 as a certificate's timestamp in UTC, e.g. `20300101000000Z`.
 fn format_timestamp(seconds: i64) -> String {
-    let ((year, month, day), rest) =
-        (civil_from_days(seconds.div_euclid(86_400)), seconds.rem_euclid(86_400));
-    format!("{year:04}{month:02}{day:02}{:02}{:02}{:02}Z", rest / 3600, rest / 60 % 60, rest % 60)
+    use jiff::Timestamp;
+    let limit = if seconds < 0 { Timestamp::MIN } else { Timestamp::MAX };
+    Timestamp::from_second(seconds).unwrap_or(limit).strftime("%Y%m%d%H%M%SZ").to_string()
 }
 
 /// Resolves an absolute time (`20300101000000Z`) or one relative to `now` (`+3d12h`) to the

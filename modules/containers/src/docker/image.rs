@@ -218,7 +218,7 @@ fn load(
     engine: &Engine,
     host: &mut Host,
 ) -> Result<(), ModuleError> {
-    let content = host.files().read(path)?.ok_or_else(|| {
+    let content = host.files().read_large(path)?.ok_or_else(|| {
         Failure::new(format!(
             "Error opening image archive {}: there is no such file",
             path.display()
@@ -261,7 +261,7 @@ fn save_archive(
 ) -> Result<(), ModuleError> {
     let display_path = path.display().to_string();
     let id = image.and_then(|i| i["Id"].as_str()).map(str::to_string);
-    if let (Some(id), Some(existing_archive)) = (&id, host.files().read(path)?) {
+    if let (Some(id), Some(existing_archive)) = (&id, host.files().read_large(path)?) {
         let (ids, names) = archive_contents(&existing_archive);
         if ids.iter().any(|other| other == id.trim_start_matches("sha256:"))
             && names.iter().any(|other| other == name)

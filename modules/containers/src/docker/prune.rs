@@ -61,9 +61,9 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let minor_version = api_minor_version(&engine, host)?;
-    let (utc_offset_minutes, _) = host.time_zone();
+    let zone = host.time_zone();
     let parse_filters = |option: &str, given: &Option<Map>, supported: &[&str]| {
-        Filters::parse(option, given.as_ref(), supported, utc_offset_minutes)
+        Filters::parse(option, given.as_ref(), supported, &zone)
     };
     let container_filters = parse_filters(
         "containers_filters",

@@ -9,7 +9,7 @@ mod kubeconfig;
 
 use host::Host;
 use host::clients::docker::url_encode;
-use host::clients::http::{RedirectPolicy, Request, matches_no_proxy};
+use host::clients::http::{RedirectPolicy, Request, matches_no_proxy, parse_url};
 pub(crate) use kubeconfig::standalone_kubeconfig;
 use kubeconfig::{Context, Kubeconfig};
 use protocol::outcome::{Failure, ModuleError};
@@ -280,14 +280,10 @@ impl ConnectionArgs<'_> {
         if let Some(proxy) = argument_or_env(self.proxy, "PROXY", host) {
             base.proxy = Some(proxy);
         }
-        let server = base.url.split_once("://").map_or("", |(_, rest)| rest);
-        let server = server.split(['/', '?']).next().unwrap_or_default();
-        let (server, port) = server
-            .rsplit_once(':')
-            .and_then(|(name, port)| Some((name, port.parse().ok()?)))
-            .unwrap_or((server, 443));
-        if argument_or_env(self.no_proxy, "NO_PROXY", host)
-            .is_some_and(|list| matches_no_proxy(&list, server, port))
+        if let Some(list) = argument_or_env(self.no_proxy, "NO_PROXY", host)
+            && let Ok(url) = parse_url(&base.url)
+            && let Some((server, port)) = url.host_str().zip(url.port_or_known_default())
+            && matches_no_proxy(&list, server, port)
         {
             (base.proxy, base.use_proxy) = (None, false);
         }

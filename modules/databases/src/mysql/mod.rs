@@ -107,7 +107,7 @@ impl Login {
             if output.success() {
                 // `first` holds the statements that start each session.
                 client.session_setup = self.first.clone();
-                client.version = parse_tables(&output.stdout_text())
+                client.version = parse_tables(&output.stdout_text())?
                     .first()
                     .and_then(Table::first_value)
                     .unwrap_or_default();
@@ -216,7 +216,7 @@ impl Client {
         host: &mut Host,
     ) -> Result<Vec<Table>, ModuleError> {
         let output = self.query(sql, None, host)?.require_success("the server rejected a query")?;
-        Ok(parse_tables(&output.stdout_text()))
+        parse_tables(&output.stdout_text())
     }
 
     /// Runs statements as part of a recorded change. Returns `None` in a plan.

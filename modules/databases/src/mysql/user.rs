@@ -284,7 +284,7 @@ fn converge_account(
                 args,
                 &super::parse_tables(
                     &output.require_success("the server rejected the statement")?.stdout_text(),
-                ),
+                )?,
             )),
             None => None,
         };

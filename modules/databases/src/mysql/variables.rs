@@ -157,6 +157,7 @@ mod tests {
             let script = format!(
                 "#!/bin/sh\n\
                  case $(cat) in *persisted_variables*) v={persisted};; *) v={running};; esac\n\
+                 echo '<?xml version=\"1.0\"?>'\n\
                  echo \"<resultset><row><field>$v</field><field>$v</field></row></resultset>\"\n"
             );
             harness.install_program("bin/mariadb", script);

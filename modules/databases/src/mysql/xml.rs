@@ -1,6 +1,7 @@
 //! Parses the result tables that the client prints with `--xml`.
 
-use std::collections::VecDeque;
+use formats::xml::tree::{NodeId, ParseOptions, Tree};
+use protocol::outcome::ModuleError;
 
 /// The result set of one statement, with its columns in order. `None` is NULL.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -23,51 +24,32 @@ impl Table {
 }
 
 /// Parses the client's `--xml` output into one table for each result set.
-pub(crate) fn parse_tables(text: &str) -> Vec<Table> {
-    let mut out: Vec<Table> = Vec::new();
-    let mut rest = text;
-    let mut current_row: VecDeque<(String, Option<String>)> = VecDeque::new();
-    while let Some(start) = rest.find('<') {
-        let Some(end) = rest[start..].find('>').map(|n| start + n) else { break };
-        let (tag, after) = (&rest[start + 1..end], &rest[end + 1..]);
-        rest = after;
-        if tag.starts_with("resultset") {
-            out.push(Table {
-                statement: attribute(tag, "statement").unwrap_or_default(),
-                rows: Vec::new(),
-            });
-        } else if tag == "/row" {
-            if let Some(table) = out.last_mut() {
-                table.rows.push(current_row.drain(..).collect());
-            }
-        } else if tag.starts_with("field") {
-            let name = attribute(tag, "name").unwrap_or_default();
-            let value = if tag.ends_with('/') {
-                (!tag.contains("xsi:nil")).then(String::new)
-            } else {
-                let close = after.find("</field>").unwrap_or(after.len());
-                rest = &after[close..];
-                Some(unescape_xml(&after[..close]))
-            };
-            current_row.push_back((name, value));
-        }
-    }
-    out
-}
-
-fn attribute(tag: &str, name: &str) -> Option<String> {
-    let from = tag.find(&format!("{name}=\""))? + name.len() + 2;
-    let to = tag[from..].find('"')? + from;
-    Some(unescape_xml(&tag[from..to]))
-}
-
-/// Decodes the XML entities that the client writes.
-fn unescape_xml(text: &str) -> String {
-    text.replace("&lt;", "<")
-        .replace("&gt;", ">")
-        .replace("&quot;", "\"")
-        .replace("&#x0;", "\0")
-        .replace("&amp;", "&")
+pub(crate) fn parse_tables(text: &str) -> Result<Vec<Table>, ModuleError> {
+    let documents = text.split("<?xml version=\"1.0\"?>").skip(1);
+    let tables = documents.map(|document| {
+        // XML would read a carriage return as a line feed, and has no reference for NUL.
+        let document = document.replace('\r', "&#13;").replace("&#x0;", "\0");
+        let tree = Tree::parse(&document, ParseOptions::default());
+        let tree = tree.map_err(|why| {
+            ModuleError::failed(format!("cannot read the output of the client: {why}"))
+        })?;
+        let attribute = |node: NodeId, wanted: &str| {
+            let found = tree.attributes(node).iter().find(|(name, _)| name.local == wanted);
+            found.map(|(_, value)| value.clone())
+        };
+        let elements = |node: NodeId| {
+            tree.nodes[node].children.iter().copied().filter(|child| tree.name(*child).is_some())
+        };
+        let field = |node| {
+            let value = attribute(node, "nil").is_none().then(|| tree.string_value(node));
+            (attribute(node, "name").unwrap_or_default(), value)
+        };
+        Ok(Table {
+            statement: attribute(tree.root(), "statement").unwrap_or_default(),
+            rows: elements(tree.root()).map(|row| elements(row).map(field).collect()).collect(),
+        })
+    });
+    tables.collect()
 }
 
 #[cfg(test)]
@@ -76,12 +58,15 @@ mod tests {
 
     #[test]
     fn parses_client_output() {
-        let text = "<?xml version=\"1.0\"?>\n\n<resultset statement=\"select 1 as a, &apos;\" xmlns:xsi=\"x\">\n  <row>\n\t<field name=\"a\">1</field>\n\t<field name=\"b\">x&lt;y &amp;lt;</field>\n\t<field name=\"c\" xsi:nil=\"true\" />\n\t<field name=\"d\"></field>\n  </row>\n</resultset>\n<?xml version=\"1.0\"?>\n<resultset statement=\"show x\" xmlns:xsi=\"x\"></resultset>\n";
-        let found = parse_tables(text);
+        let text = "<?xml version=\"1.0\"?>\n\n<resultset statement=\"select 1 as a, &apos;\" xmlns:xsi=\"x\">\n  <row>\n\t<field name=\"a\">1</field>\n\t<field name=\"b\">x&lt;y &amp;lt;\r\u{1}&#x0;</field>\n\t<field name=\"c\" xsi:nil=\"true\" />\n\t<field name=\"d\"></field>\n  </row>\n</resultset>\n<?xml version=\"1.0\"?>\n<resultset statement=\"show x\" xmlns:xsi=\"x\"></resultset>\n";
+        let found = parse_tables(text).unwrap();
         assert_eq!(found.len(), 2);
         let row: Vec<(&str, Option<&str>)> =
             found[0].rows[0].iter().map(|(k, v)| (k.as_str(), v.as_deref())).collect();
-        assert_eq!(row, [("a", Some("1")), ("b", Some("x<y &lt;")), ("c", None), ("d", Some(""))]);
+        assert_eq!(
+            row,
+            [("a", Some("1")), ("b", Some("x<y &lt;\r\u{1}\0")), ("c", None), ("d", Some(""))]
+        );
         assert_eq!((found[1].statement.as_str(), found[1].rows.len()), ("show x", 0));
     }
 }

@@ -3,6 +3,7 @@
 mod authentication;
 mod connections;
 mod environment;
+mod netrc;
 mod proxy;
 mod reason;
 mod redirects;
@@ -10,21 +11,27 @@ mod resolver;
 mod retry;
 mod tls;
 mod unix_socket;
+mod urls;
 
 pub use connections::ConnectionPool;
 pub use environment::matches_no_proxy;
-pub use redirects::{join_url, may_forward_credentials};
-pub use retry::retry_delay as pause_before_retry;
+pub use retry::{MAX_ATTEMPTS, backoff, retry_delay};
 pub use tls::{tls_handshake, verify_certificate_chain};
+pub use urls::{
+    Url, join_url, may_forward_credentials, parse_url, require_valid_url, url_credentials,
+    without_credentials,
+};
 
 use crate::Host;
 use crate::large_content::LargeContent;
 use connections::{PoolKey, PooledClient};
-use protocol::outcome::{Failure, FailureCause, ModuleError};
+use cookie_store::CookieStore;
+use protocol::outcome::{Failure, ModuleError};
 use std::io::Read;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use ureq::http::{Request as HttpRequest, Uri};
+use urls::url_origin;
 
 /// The default maximum response size in bytes.
 const MAX_RESPONSE_BYTES: u64 = 64 << 30;
@@ -56,6 +63,8 @@ pub struct Request {
     pub idle_timeout: Duration,
     /// If true, the server's certificate is verified.
     pub validate_certs: bool,
+    /// If true, the certificate of a server on this machine is not verified.
+    pub trusts_loopback: bool,
     /// If true, the proxy environment variables are honoured.
     pub use_proxy: bool,
     /// The redirect policy.
@@ -96,13 +105,14 @@ impl Request {
     /// Creates a `GET` request with the defaults of Ansible's modules.
     pub fn get(url: &str) -> Request {
         Request {
-            url: url.to_string(),
+            url: url.trim().to_string(),
             method: "GET".to_string(),
             headers: Vec::new(),
             body: None,
             timeout: Duration::from_secs(30),
             idle_timeout: Duration::MAX,
             validate_certs: true,
+            trusts_loopback: false,
             use_proxy: true,
             redirects: RedirectPolicy::All,
             login: None,
@@ -154,6 +164,8 @@ pub struct Response {
     pub url: String,
     /// The headers in order, with lowercase names.
     pub headers: Vec<(String, String)>,
+    /// The names and values of the cookies that this response and the redirects before it have set.
+    pub cookies: Vec<(String, String)>,
     /// The response body.
     pub body: LargeContent,
 }
@@ -164,6 +176,20 @@ impl Response {
         let values: Vec<&str> =
             self.headers.iter().filter(|(n, _)| n == name).map(|(_, v)| v.as_str()).collect();
         (!values.is_empty()).then(|| values.join(", "))
+    }
+
+    /// Returns the media type in lower case, and the character set if the server names one.
+    pub fn content_type(&self) -> (String, Option<String>) {
+        let mut parsed =
+            mailparse::parse_content_type(&self.header("content-type").unwrap_or_default());
+        (parsed.mimetype, parsed.params.remove("charset"))
+    }
+
+    /// Returns the file name that the server suggests, which may contain slashes.
+    pub fn suggested_file_name(&self) -> Option<String> {
+        mailparse::parse_content_disposition(&self.header("content-disposition")?)
+            .params
+            .remove("filename")
     }
 }
 
@@ -178,7 +204,7 @@ impl Host {
     /// earlier tasks may start it.
     pub fn fetch(&mut self, request: &Request) -> Result<Response, ModuleError> {
         if let Some(path) = request.url.strip_prefix("file://") {
-            let path = PathBuf::from(percent_decode(path));
+            let path = PathBuf::from(formats::percent::decode(path));
             self.inherit_privacy(&path);
             let body = self
                 .files()
@@ -186,7 +212,7 @@ impl Host {
                 .ok_or_else(|| ModuleError::failed(format!("{} does not exist", path.display())))?;
             return Ok(Response { url: request.url.clone(), body, ..Response::default() });
         }
-        require_valid_url(&request.url)?;
+        (self.http_client.check_url)(&request.url)?;
         if !matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS") {
             if !self.is_live() {
                 self.record_unanswered_command();
@@ -202,7 +228,7 @@ impl Host {
         let request = Request { environment: self.programs.environment.clone(), ..request.clone() };
         self.connect_unless_silent(&url_origin(&request.url), |host| {
             let failure = |error: String| Failure::new(error).with("status", -1);
-            (host.http_client)(&request.with_urllib_trust())
+            (host.http_client.send)(&request.with_urllib_trust())
                 .map_err(|error| host.defer_failure(failure(error.to_string())))
         })
     }
@@ -213,7 +239,7 @@ impl Host {
     /// # Errors
     /// See [`Host::fetch`].
     pub fn send_read_only(&mut self, request: &Request) -> Result<Response, ModuleError> {
-        require_valid_url(&request.url)?;
+        (self.http_client.check_url)(&request.url)?;
         for retries in 0.. {
             let timeout =
                 self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
@@ -222,14 +248,14 @@ impl Host {
                 environment: self.programs.environment.clone(),
                 ..request.clone()
             };
-            let response = (self.http_client)(&request).map_err(|error| {
+            let response = (self.http_client.send)(&request).map_err(|error| {
                 let hint = format!(
                     "the request went to {}: is that the right server, and is it running?",
                     url_origin(&request.url)
                 );
                 self.defer_failure(Failure::new(error.to_string()).hint(hint).with("status", -1))
             })?;
-            match retry::retry_delay(&request.method, &response, retries) {
+            match retry_delay(&response, request.method != "POST", false, retries) {
                 Some(pause) if self.time_left().is_none_or(|left| left > pause) => {
                     self.sleep(pause)?
                 }
@@ -306,33 +332,20 @@ impl Host {
     }
 }
 
-/// Removes any credentials from a URL, for use in messages.
-pub fn without_credentials(url: &str) -> String {
-    let Some((scheme, rest)) = url.split_once("://") else {
-        return url.to_string();
+/// The entry points of the HTTP client. With TLS and the URL parser it would make up a fifth of the
+/// core agent, so `Host` reaches it only through these pointers.
+pub(crate) struct Client {
+    check_url: fn(&str) -> Result<(), Failure>,
+    pub(crate) send: fn(&Request) -> Result<Response, HttpError>,
+}
+
+impl Client {
+    pub(crate) const FULL: Client = Client { check_url: require_valid_url, send: send_request };
+    pub(crate) const NONE: Client = Client {
+        check_url: |_| Ok(()),
+        send: |_| Err(HttpError::Request("this agent has no HTTP client".to_owned())),
     };
-    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-    match authority.rsplit_once('@') {
-        Some((_, host)) => format!("{scheme}://{host}{path}"),
-        None => url.to_string(),
-    }
 }
-
-/// Returns the scheme, host and port of a URL, without credentials.
-fn url_origin(url: &str) -> String {
-    let url = without_credentials(url);
-    let start = url.find("://").map_or(0, |at| at + 3);
-    let end = url[start..].find(['/', '?', '#']).map_or(url.len(), |at| start + at);
-    url[..end].to_owned()
-}
-
-/// Percent-decodes a part of a URL, replacing invalid UTF-8.
-fn percent_decode(path: &str) -> String {
-    formats::percent::decode(path)
-}
-
-/// A function that sends a request, such as [`send_request`].
-pub(crate) type SendRequestFn = fn(&Request) -> Result<Response, HttpError>;
 
 /// The reason why a request produced no response.
 #[derive(Debug, thiserror::Error)]
@@ -396,61 +409,36 @@ fn error_message(error: ureq::Error) -> String {
     }
 }
 
-/// Fails unless a request can be sent to a URL.
-///
-/// # Errors
-/// The URL is malformed, or lacks its scheme or host.
-pub fn require_valid_url(url: &str) -> Result<(), Failure> {
-    let problem = match parse_url(url) {
-        _ if url.starts_with("file://") => return Ok(()),
-        Ok(uri) if uri.scheme().is_some() && uri.host().is_some() => return Ok(()),
-        Ok(_) => format!("{url:?} is not a valid URL: it needs a scheme and a host"),
-        Err(problem) => problem,
-    };
-    Err(Failure::new(problem).with("status", -1).caused_by(FailureCause::InvalidArgument))
-}
-
-/// Parses a URL. As in Python, it may have white space around it. Python sends some characters that
-/// URLs may not contain, such as the quotes of JSON in a query, so these are percent-encoded.
-fn parse_url(url: &str) -> Result<Uri, String> {
-    let url = url.trim();
-    let (before_query, query) = url.split_at(url.find('?').unwrap_or(url.len()));
-    let encoded = before_query.replace('`', "%60") + &query.replace('"', "%22");
-    let encoded = encoded.replace('<', "%3C").replace('>', "%3E");
-    encoded.parse().map_err(|e| format!("{url:?} is not a valid URL: {e}"))
-}
-
 /// Sends an HTTP request from this machine, whatever the method. Follows redirects, and answers a
 /// 401 challenge once if it has credentials.
 ///
 /// # Errors
 /// Fails if the URL is invalid, the server is unreachable, or the response cannot be read.
 pub fn send_request(request: &Request) -> Result<Response, HttpError> {
+    let cookies = &mut CookieStore::new();
     let login = request.login.clone().or_else(|| url_credentials(&request.url));
     let Some((user, password)) = login else {
-        let Some((user, password)) = environment::netrc_credentials(request) else {
-            return send_following_redirects(request, None);
+        let Some((user, password)) = netrc::credentials(request) else {
+            return send_following_redirects(request, None, cookies);
         };
         let mut request = request.clone();
         request.headers.retain(|(name, _)| !name.eq_ignore_ascii_case("authorization"));
         return send_following_redirects(
             &request,
             Some(authentication::basic_authorization(&user, &password)),
+            cookies,
         );
     };
     let first_response = send_following_redirects(
         request,
         request.eager_login.then(|| authentication::basic_authorization(&user, &password)),
+        cookies,
     )?;
     let url_without_password = without_credentials(&request.url);
     // Do not send the password after a redirect to another origin.
-    let may_authenticate =
-        redirects::may_forward_credentials(&url_without_password, &first_response.url)
-            && !(first_response.url != url_without_password
-                && request
-                    .unredirected
-                    .iter()
-                    .any(|name| name.eq_ignore_ascii_case("authorization")));
+    let may_authenticate = may_forward_credentials(&url_without_password, &first_response.url)
+        && !(first_response.url != url_without_password
+            && request.unredirected.iter().any(|name| name.eq_ignore_ascii_case("authorization")));
     if first_response.status != Some(401) || !may_authenticate {
         return Ok(first_response);
     }
@@ -460,18 +448,15 @@ pub fn send_request(request: &Request) -> Result<Response, HttpError> {
         .filter(|(name, _)| name == "www-authenticate")
         .map(|(_, value)| value.as_str())
         .collect();
-    let sent_url = parse_url(&first_response.url)?.to_string();
-    let target = format!("/{}", sent_url.splitn(4, '/').nth(3).unwrap_or_default());
-    match authentication::answer_challenge(
-        &challenges,
-        (&user, &password),
-        &request.method,
-        &target,
-    ) {
+    let sent_url = parse_url(&first_response.url)?;
+    let target = &sent_url[url::Position::BeforePath..url::Position::AfterQuery];
+    match authentication::answer_challenge(&challenges, (&user, &password), &request.method, target)
+    {
         Some(authorization) if !(request.eager_login && authorization.starts_with("Basic")) => {
             send_following_redirects(
                 &Request { url: first_response.url.clone(), ..request.clone() },
                 Some(authorization),
+                cookies,
             )
         }
         _ => Ok(first_response),
@@ -483,13 +468,15 @@ pub fn send_request(request: &Request) -> Result<Response, HttpError> {
 fn send_following_redirects(
     request: &Request,
     authorization: Option<String>,
+    cookies: &mut CookieStore,
 ) -> Result<Response, HttpError> {
     let mut request = Request { url: without_credentials(&request.url), ..request.clone() };
     request.headers.splice(0..0, authorization.map(|value| ("Authorization".to_owned(), value)));
     let deadline = Instant::now() + request.timeout;
     for _ in 0..=redirects::MAX_REDIRECTS {
         let started = Instant::now();
-        let response = exchange(&request);
+        let url = parse_url(&request.url)?;
+        let response = exchange(&request, &url, cookies);
         // The path and the query are left out because webhooks and signed URLs keep their secrets
         // there.
         let status = response.as_ref().ok().and_then(|response| response.status);
@@ -502,6 +489,10 @@ fn send_following_redirects(
         ) {
             None => return Ok(response),
             Some(next) => {
+                if url.scheme() == "https" && !parse_url(&next.url)?.scheme().eq("https") {
+                    // Even a cookie that is not marked `Secure` may be a login.
+                    cookies.clear();
+                }
                 request =
                     Request { timeout: deadline.saturating_duration_since(Instant::now()), ..next }
             }
@@ -512,8 +503,15 @@ fn send_following_redirects(
 
 /// Sends one request, through a proxy if one applies, and reads the whole response. Does not follow
 /// redirects.
-fn exchange(request: &Request) -> Result<Response, HttpError> {
-    let uri = parse_url(&request.url)?;
+fn exchange(
+    request: &Request,
+    url: &Url,
+    cookies: &mut CookieStore,
+) -> Result<Response, HttpError> {
+    let unverified = (request.trusts_loopback && urls::is_loopback(url))
+        .then(|| Request { validate_certs: false, ..request.clone() });
+    let request = unverified.as_ref().unwrap_or(request);
+    let uri: Uri = url.as_str().parse().map_err(|error| format!("invalid URL: {error}"))?;
     let proxy = environment::select_proxy(request, &uri)?;
     let proxied = proxy.as_ref().and_then(|proxy| proxy::ProxiedRequest::of(&uri, proxy));
     let proxy = proxy.filter(|_| proxied.is_none());
@@ -527,18 +525,21 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
         |it| (it.uri, it.headers, it.target_connector),
     );
     let mut http_request = HttpRequest::builder().method(request.method.as_str()).uri(uri);
-    let has_accept_encoding =
-        request.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("accept-encoding"));
-    if request.decompress && !has_accept_encoding {
+    let has_header =
+        |wanted: &str| request.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(wanted));
+    let pairs = cookies.get_request_values(url).map(|(name, value)| format!("{name}={value}"));
+    let cookie = pairs.collect::<Vec<_>>().join("; ");
+    if !cookie.is_empty() && !has_header("cookie") {
+        http_request = http_request.header("Cookie", cookie);
+    }
+    if request.decompress && !has_header("accept-encoding") {
         http_request = http_request.header("Accept-Encoding", "gzip");
     }
     for (name, value) in &request.headers {
         http_request = http_request.header(name, value);
     }
     // A `Host` header set by the task takes precedence.
-    for (name, value) in proxy_headers.iter().filter(|(name, _)| {
-        !request.headers.iter().any(|(header_name, _)| header_name.eq_ignore_ascii_case(name))
-    }) {
+    for (name, value) in proxy_headers.iter().filter(|(name, _)| !has_header(name)) {
         http_request = http_request.header(*name, value);
     }
     let http_request = http_request.body(()).map_err(|e| e.to_string())?;
@@ -556,8 +557,13 @@ fn exchange(request: &Request) -> Result<Response, HttpError> {
         }),
         url: request.url.clone(),
         headers: headers.collect(),
-        body: LargeContent::default(),
+        ..Response::default()
     };
+    let new_cookies = response.headers.iter().filter(|(name, _)| name == "set-cookie");
+    let new_cookies = new_cookies.filter_map(|(_, value)| value.parse().ok());
+    cookies.store_response_cookies(new_cookies, url);
+    response.cookies =
+        cookies.iter_unexpired().map(|it| (it.name().to_owned(), it.value().to_owned())).collect();
     let incomplete_read = |why: String| HttpError::Broken { url: request.url.clone(), why };
     let body =
         LargeContent::read(http_response.body_mut().with_config().limit(request.limit).reader())
@@ -584,14 +590,6 @@ fn gunzip(body: &[u8], limit: u64) -> std::io::Result<LargeContent> {
         return Err(std::io::Error::other(format!("the response is larger than {limit} bytes")));
     }
     Ok(out)
-}
-
-/// Extracts the user name and password from a URL.
-pub fn url_credentials(url: &str) -> Option<(String, String)> {
-    let rest = url.split_once("://")?.1;
-    let authority = &rest[..rest.find(['/', '?', '#']).unwrap_or(rest.len())];
-    let (user, password) = authority.rsplit_once('@')?.0.split_once(':')?;
-    Some((percent_decode(user), percent_decode(password)))
 }
 
 #[cfg(test)]

@@ -282,10 +282,8 @@ impl Host {
     }
 
     fn clock_facts(&mut self, facts: &mut Facts) {
-        let (utc_offset, zone) = self.time_zone();
-        let now =
-            std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-        insert_fact(facts, "date_time", platform::date_time_fact(now, utc_offset, &zone));
+        let now = jiff::Timestamp::now().to_zoned_datetime(self.time_zone());
+        insert_fact(facts, "date_time", platform::date_time_fact(&now));
     }
 }
 

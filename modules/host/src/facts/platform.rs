@@ -5,7 +5,6 @@ mod selinux;
 
 use super::{Facts, insert_fact, read_or_empty, read_trimmed};
 use crate::packages::PackageManager;
-use crate::processes::environment::CivilTime;
 use crate::services::systemd::Scope;
 use crate::{Command, Host};
 use protocol::kind::Kind;
@@ -616,60 +615,37 @@ fn parse_kernel_cmdline(text: &str, keep_repeats: bool) -> Map {
     map
 }
 
-/// Builds the `date_time` fact for `now`, the time since 1970, in the zone named `zone`, which is
-/// `utc_offset` minutes ahead of UTC.
-pub(super) fn date_time_fact(now: Duration, utc_offset: i64, zone: &str) -> Map {
-    const DAYS: [&str; 7] =
-        ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
-    let local = CivilTime::from_unix_time(now, utc_offset);
-    let utc = CivilTime::from_unix_time(now, 0);
+/// Builds the `date_time` fact.
+pub(super) fn date_time_fact(now: &jiff::ZonedDateTime) -> Map {
     let mut map = Map::default();
-    let two_digits = |n: u32| format!("{n:02}");
-    insert_fact(&mut map, "year", local.year.to_string());
-    insert_fact(&mut map, "month", two_digits(local.month));
-    insert_fact(&mut map, "weekday", DAYS[local.weekday as usize % 7]);
-    insert_fact(&mut map, "weekday_number", local.weekday.to_string());
-    // Weeks start on Monday, as with `%W` in `strftime`.
-    insert_fact(
-        &mut map,
-        "weeknumber",
-        two_digits((local.yearday + 6 - (local.weekday + 6) % 7) / 7),
-    );
-    insert_fact(&mut map, "day", two_digits(local.day));
-    insert_fact(&mut map, "hour", two_digits(local.hour));
-    insert_fact(&mut map, "minute", two_digits(local.minute));
-    insert_fact(&mut map, "second", two_digits(local.second));
-    insert_fact(&mut map, "epoch", now.as_secs().to_string());
-    insert_fact(&mut map, "epoch_int", now.as_secs().to_string());
-    let stamp = local.format_timestamp();
-    let (date, time) = (&stamp[..10], &stamp[11..]);
-    insert_fact(&mut map, "date", date);
-    insert_fact(&mut map, "time", &time[..8]);
-    let utc_stamp = utc.format_timestamp().replace(' ', "T");
-    insert_fact(&mut map, "iso8601_micro", format!("{utc_stamp}Z"));
-    insert_fact(&mut map, "iso8601", format!("{}Z", &utc_stamp[..19]));
-    insert_fact(
-        &mut map,
-        "iso8601_basic",
-        format!("{}T{}", date.replace('-', ""), time.replace([':', '.'], "")),
-    );
-    insert_fact(
-        &mut map,
-        "iso8601_basic_short",
-        format!("{}T{}", date.replace('-', ""), time[..8].replace(':', "")),
-    );
-    insert_fact(&mut map, "tz", zone);
-    insert_fact(&mut map, "tz_dst", zone);
-    insert_fact(
-        &mut map,
-        "tz_offset",
-        format!(
-            "{}{:02}{:02}",
-            if utc_offset < 0 { '-' } else { '+' },
-            utc_offset.abs() / 60,
-            utc_offset.abs() % 60
-        ),
-    );
+    let utc = now.with_time_zone(jiff::tz::TimeZone::UTC);
+    for (name, time, format) in [
+        ("year", now, "%Y"),
+        ("month", now, "%m"),
+        ("weekday", now, "%A"),
+        ("weekday_number", now, "%w"),
+        ("weeknumber", now, "%W"),
+        ("day", now, "%d"),
+        ("hour", now, "%H"),
+        ("minute", now, "%M"),
+        ("second", now, "%S"),
+        ("epoch", now, "%s"),
+        ("epoch_int", now, "%s"),
+        ("date", now, "%F"),
+        ("time", now, "%T"),
+        ("iso8601_micro", &utc, "%FT%T%.6fZ"),
+        ("iso8601", &utc, "%FT%TZ"),
+        ("iso8601_basic", now, "%Y%m%dT%H%M%S%6f"),
+        ("iso8601_basic_short", now, "%Y%m%dT%H%M%S"),
+        ("tz", now, "%Z"),
+    ] {
+        insert_fact(&mut map, name, time.strftime(format).to_string());
+    }
+    // Like Python's `time.tzname[1]`: the name in January or July, whichever is further ahead of UTC.
+    let seasons = [1, 7].map(|month| now.with().day(1).month(month).build().unwrap_or(now.clone()));
+    let summer = seasons.iter().max_by_key(|time| time.offset()).unwrap_or(now);
+    insert_fact(&mut map, "tz_dst", summer.strftime("%Z").to_string());
+    insert_fact(&mut map, "tz_offset", now.strftime("%z").to_string());
     map
 }
 

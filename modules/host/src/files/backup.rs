@@ -7,7 +7,6 @@ use crate::Host;
 use crate::command::{Command, split_words};
 use crate::overlay::{Node, NodeKind};
 use crate::state_files::private_directory::PrivateDirectory;
-use formats::calendar::CivilTime;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::fs::{self, Permissions};
@@ -205,9 +204,8 @@ fn unused_backup_path(file: &Path, seconds: u64, count: &AtomicU32) -> PathBuf {
 
 /// Formats seconds since 1970 as, for example, `2026-01-31@23:59:59`.
 fn backup_timestamp(seconds: u64) -> String {
-    let CivilTime { year, month, day, hour, minute, second, .. } =
-        CivilTime::from_unix_time(std::time::Duration::from_secs(seconds), 0);
-    format!("{year:04}-{month:02}-{day:02}@{hour:02}:{minute:02}:{second:02}")
+    let time = jiff::Timestamp::from_second(seconds.cast_signed()).unwrap_or_default();
+    time.strftime("%F@%T").to_string()
 }
 
 #[cfg(test)]

@@ -24,14 +24,10 @@ pub fn expand_glob(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, Modu
         for dir in found {
             if has_wildcard(&part) {
                 let names = host.files().entry_names(&dir).ok().flatten().unwrap_or_default();
-                let include_hidden = part.starts_with('.');
-                let matches_part = |name: &str| {
-                    (include_hidden || !name.starts_with('.')) && wildcard::matches(&part, name)
-                };
                 next.extend(
                     names
                         .iter()
-                        .filter(|name| matches_part(&name.to_string_lossy()))
+                        .filter(|name| wildcard::matches_path(&part, &name.to_string_lossy()))
                         .map(|name| dir.join(name)),
                 );
             } else if host.files().stat(&dir.join(name))?.is_some() {

@@ -2,7 +2,7 @@
 
 use super::system::{self, io_failure};
 use super::{FileKind, Files, ReadCache, Stat};
-use crate::large_content::{LargeContent, MAX_IN_MEMORY_BYTES};
+use crate::large_content::{LargeContent, MAX_IN_MEMORY_BYTES, MAX_READ_BYTES, require_size};
 use crate::overlay::assumptions::Assumption;
 use crate::overlay::footprint::Read;
 use crate::overlay::package_contents::is_packaged_location;
@@ -53,6 +53,9 @@ impl Files<'_> {
 
     /// Reads a file, following symlinks. Returns `None` if it does not exist.
     pub fn read(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
+        if let Some(stat) = self.stat_followed(path)? {
+            require_size(&path.to_string_lossy(), stat.size, MAX_READ_BYTES)?;
+        }
         Ok(self.read_large(path)?.map(LargeContent::into_vec))
     }
 
@@ -102,6 +105,7 @@ impl Files<'_> {
         self.copy_up_packaged(&resolved);
         match self.stat_resolved(&resolved)? {
             Some(stat) => {
+                require_size(&path.to_string_lossy(), stat.size, MAX_READ_BYTES)?;
                 self.read_resolved(path, &resolved, &stat).map(|content| Some(content.into_vec()))
             }
             None => Ok(None),

@@ -13,7 +13,7 @@ use protocol::model::format1::has_unknown_part;
 use protocol::value::{Map, Value};
 pub use read_only::is_read_only_line;
 use std::collections::BTreeSet;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 /// What a command may create.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -59,11 +59,8 @@ impl CommandEffects {
                 let literal_prefix = Path::new(name).components().take_while(|part| {
                     !part.as_os_str().to_string_lossy().contains(['*', '?', '[', '{'])
                 });
-                let mut path = PathBuf::new();
-                for part in working_dir.join(literal_prefix.collect::<PathBuf>()).components() {
-                    if part == Component::ParentDir { _ = path.pop() } else { path.push(part) }
-                }
-                self.paths.insert(path);
+                let path = working_dir.join(literal_prefix.collect::<PathBuf>());
+                self.paths.insert(formats::paths::normalize(&path));
             }
         }
     }

@@ -5,8 +5,8 @@ use crate::overlay::footprint::Footprint;
 pub use crate::state_files::private_directory::PrivateDirectory;
 use crate::state_files::private_directory::write_private_executable;
 use crate::{Command, Host, Output};
-pub use formats::calendar::{CivilTime, civil_from_days};
 use formats::shell::{needs_quotes, quoted};
+use jiff::tz::TimeZone;
 use protocol::arguments::PathExpansionContext;
 use protocol::change::{Action, Change};
 use protocol::kind::Kind;
@@ -185,43 +185,15 @@ impl Host {
         Ok(())
     }
 
-    /// Returns the host's UTC offset in minutes and its time zone abbreviation.
-    pub fn time_zone(&mut self) -> (i64, String) {
-        let zone = std::fs::read_link("/etc/localtime").ok();
-        let utc = zone.as_ref().is_none_or(|z| {
-            ["UTC", "Etc/UTC", "UCT", "Universal", "Zulu"].iter().any(|n| z.ends_with(n))
-        });
-        if utc
-            && self.env_var("TZ").is_none()
-            && (zone.is_some() || !Path::new("/etc/localtime").exists())
-        {
-            return (0, "UTC".into());
-        }
-        let date_output = self
-            .query(&Command::new(["date", "+%z %Z"]))
-            .map(|o| o.stdout_text())
-            .unwrap_or_default();
-        parse_zone(date_output.trim()).unwrap_or((0, "UTC".into()))
-    }
-}
-
-/// Parses the output of `date "+%z %Z"`.
-fn parse_zone(text: &str) -> Option<(i64, String)> {
-    let (offset, name) = text.split_once(' ')?;
-    let (sign, digits) = (if offset.starts_with('-') { -1 } else { 1 }, offset.get(1..)?);
-    let hours: i64 = digits.get(..2)?.parse().ok()?;
-    let minutes: i64 = digits.get(2..4)?.parse().ok()?;
-    Some((sign * (hours * 60 + minutes), name.to_string()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn zones() {
-        assert_eq!(parse_zone("+0200 CEST"), Some((120, "CEST".into())));
-        assert_eq!(parse_zone("-0330 NST"), Some((-210, "NST".into())));
-        assert_eq!(parse_zone(""), None);
+    /// Returns the time zone of the task: that of `TZ`, or else of the host. Like the C library, falls
+    /// back on UTC. `TimeZone::system` would miss a change by an earlier task.
+    pub fn time_zone(&self) -> TimeZone {
+        let name = self.env_var("TZ").unwrap_or_else(|| "/etc/localtime".to_owned());
+        let file = Path::new("/usr/share/zoneinfo").join(name.trim_start_matches(':'));
+        let zone = match std::fs::read(file) {
+            Ok(data) => TimeZone::tzif(&name, &data),
+            Err(_) => TimeZone::posix(&name),
+        };
+        zone.unwrap_or(TimeZone::UTC)
     }
 }

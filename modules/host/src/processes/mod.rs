@@ -19,5 +19,4 @@ pub mod shell_words;
 pub mod wait;
 
 pub use crate::command;
-pub use environment::{CivilTime, civil_from_days};
 pub use session::enter_session;

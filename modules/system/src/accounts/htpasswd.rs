@@ -1,15 +1,14 @@
 //! The `htpasswd` module: manages users in web server password files.
 
-mod bcrypt_hash;
-
 use crate::files::edit::lineinfile::create_parents;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contract::{arguments, module};
+use formats::crypt::{self, IMPLICIT_ROUNDS, Sha};
+use host::Host;
 use host::files::edit::lines::{require_single_field, require_single_line};
 use host::files::{Content, Creation};
 use host::ledger::{FilePart, FilePartKind};
-use host::{Command, Host};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use sha1::{Digest, Sha1};
@@ -97,7 +96,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         (None, Some(_)) => format!("{} already present", args.name),
         (Some(password), Some((_, hash)))
-            if password_matches(require_single_line(password)?, hash, host)? =>
+            if password_matches(require_single_line(password)?, hash) =>
         {
             format!("{} already present", args.name)
         }
@@ -108,12 +107,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             } else {
                 require_single_line(password)?
             };
-            let hash = hash_password(
-                args.hash_scheme,
-                password,
-                &derive_salt(&path, &args.name, host)?,
-                host,
-            )?;
+            let salt = derive_salt(&path, &args.name, host)?;
+            let hash = hash_password(args.hash_scheme, password, &salt)
+                .ok_or_else(|| ModuleError::failed("cannot hash the password"))?;
             let line = format!("{}:{hash}", args.name);
             match &existing {
                 Some((at, _)) => lines.set(*at, &line)?,
@@ -148,71 +144,30 @@ fn derive_salt(path: &Path, name: &str, host: &mut Host) -> Result<String, Modul
         .collect())
 }
 
-fn hash_password(
-    scheme: Scheme,
-    password: &str,
-    salt: &str,
-    host: &mut Host,
-) -> Result<String, ModuleError> {
-    match scheme {
-        Scheme::Plaintext => Ok(password.to_string()),
-        Scheme::Sha1 => {
-            Ok(format!("{{SHA}}{}", STANDARD.encode(Sha1::digest(password.as_bytes()))))
-        }
+fn hash_password(scheme: Scheme, password: &str, salt: &str) -> Option<String> {
+    /// The default of passlib, which Ansible uses.
+    const BCRYPT_COST: u32 = 12;
+    let bytes = password.as_bytes();
+    Some(match scheme {
+        Scheme::Plaintext => password.to_string(),
+        Scheme::Sha1 => format!("{{SHA}}{}", STANDARD.encode(Sha1::digest(bytes))),
+        // Apache supports the variant `2y` on every platform.
         Scheme::Bcrypt => {
-            let digest = Sha256::digest(salt);
-            Ok(bcrypt_hash::create(password, std::array::from_fn(|index| digest[index])))
+            crypt::bcrypt("2y", bytes, *Sha256::digest(salt).first_chunk()?, BCRYPT_COST)
         }
-        Scheme::Apr => openssl_passwd("-apr1", password, salt, host),
-        Scheme::Md5 => openssl_passwd("-1", password, salt, host),
-        Scheme::Sha256 => openssl_passwd("-5", password, salt, host),
-        Scheme::Sha512 => openssl_passwd("-6", password, salt, host),
-    }
-}
-
-/// Hashes a password with `openssl passwd` and the scheme option `flag`, passing the password on
-/// stdin.
-fn openssl_passwd(
-    flag: &str,
-    password: &str,
-    salt: &str,
-    host: &mut Host,
-) -> Result<String, ModuleError> {
-    if !host.has_program("openssl") {
-        return Err(host.missing_program_error(
-            "openssl",
-            "install the package `openssl`, or choose `hash_scheme: ldap_sha1`",
-        ));
-    }
-    let command = Command {
-        stdin: Some(format!("{password}\n").into_bytes()),
-        ..Command::new(["openssl", "passwd", flag, "-salt", salt, "-stdin"])
-    };
-    Ok(host
-        .query(&command)?
-        .require_success("cannot hash the password")?
-        .stdout_text()
-        .trim()
-        .to_string())
+        Scheme::Apr => crypt::md5("apr1", bytes, salt),
+        Scheme::Md5 => crypt::md5("1", bytes, salt),
+        Scheme::Sha256 => crypt::sha(Sha::Sha256, bytes, salt, IMPLICIT_ROUNDS)?,
+        Scheme::Sha512 => crypt::sha(Sha::Sha512, bytes, salt, IMPLICIT_ROUNDS)?,
+    })
 }
 
 /// Returns true if `hash`, taken from the file, matches `password`.
-fn password_matches(password: &str, hash: &str, host: &mut Host) -> Result<bool, ModuleError> {
+fn password_matches(password: &str, hash: &str) -> bool {
     if let Some(digest) = hash.strip_prefix("{SHA}") {
-        return Ok(digest == STANDARD.encode(Sha1::digest(password.as_bytes())));
+        return digest == STANDARD.encode(Sha1::digest(password.as_bytes()));
     }
-    if let Some(matches) = bcrypt_hash::verify(password, hash) {
-        return Ok(matches);
-    }
-    for (prefix, flag) in [("$apr1$", "-apr1"), ("$1$", "-1"), ("$5$", "-5"), ("$6$", "-6")] {
-        if let Some(salt) = hash.strip_prefix(prefix).and_then(|rest| rest.split('$').next()) {
-            // openssl cannot produce a hash with a custom number of rounds.
-            return Ok(
-                !salt.starts_with("rounds=") && openssl_passwd(flag, password, salt, host)? == hash
-            );
-        }
-    }
-    Ok(!hash.starts_with('$') && hash == password)
+    crypt::verify(password.as_bytes(), hash).unwrap_or(!hash.starts_with('$') && hash == password)
 }
 
 #[cfg(test)]
@@ -223,10 +178,6 @@ mod tests {
 
     #[test]
     fn bcrypt_hashes_are_created_and_verified() {
-        // The result of crypt(3).
-        let known = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
-        assert_eq!(bcrypt_hash::verify("U*U", known), Some(true));
-        assert_eq!(bcrypt_hash::verify("U*V", known), Some(false));
         let mut harness = ModuleHarness::new();
         harness.assert_converges(
             &MODULE,
@@ -236,7 +187,6 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "needs openssl"]
     fn users_and_passwords() {
         let mut harness = ModuleHarness::new();
         let given = |user: &str, password: &str, scheme: &str| json!({"path": "/scratch/p", "name": user, "password": password, "hash_scheme": scheme});

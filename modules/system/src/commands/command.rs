@@ -4,7 +4,6 @@ use contract::{arguments, module};
 use host::files::encoding;
 use host::files::glob::expand_glob;
 use host::ledger::{Marker, Recovery};
-use host::processes::environment::CivilTime;
 use host::processes::shell_words;
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, FailureCause, ModuleError, Outcome};
@@ -297,13 +296,10 @@ pub(crate) fn run_and_report(
     let Some(output) = output else {
         return Ok(deferred_outcome(cmd));
     };
-    let utc_offset = host.time_zone().0;
-    let format_timestamp = |t: SystemTime| {
-        CivilTime::from_unix_time(
-            t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(),
-            utc_offset,
-        )
-        .format_timestamp()
+    let zone = host.time_zone();
+    let format_timestamp = |time: SystemTime| {
+        let time = zone.to_datetime(time.try_into().unwrap_or_default());
+        time.strftime("%F %T%.6f").to_string()
     };
     let mut returns = output_fields(&output, strip);
     returns.insert(Value::str("cmd"), cmd);

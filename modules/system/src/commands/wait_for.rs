@@ -223,7 +223,7 @@ fn file_is_ready(
         return Ok(exists != (args.state == State::Absent));
     }
     let Some(pattern) = pattern else { return Ok(true) };
-    let bytes = host.files().read(path)?.unwrap_or_default();
+    let bytes = host.files().read_large(path)?.unwrap_or_default();
     Ok(search_and_capture(pattern, &String::from_utf8_lossy(&bytes), groups))
 }
 

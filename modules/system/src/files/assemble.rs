@@ -119,7 +119,8 @@ fn read_fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>
         let name = name.to_string_lossy().into_owned();
         if host.files().stat_followed(&path)?.is_some_and(|stat| stat.kind == FileKind::File) {
             host.inherit_secrecy(&path);
-            fragments.push((name, Content::of(host.files().read(&path)?.unwrap_or_default())));
+            fragments
+                .push((name, Content::of(host.files().read_large(&path)?.unwrap_or_default())));
         }
     }
     Ok(fragments)

@@ -1,9 +1,10 @@
 //! The `file` module: manages files, directories and links, and their attributes.
 
-use formats::calendar::days_from_civil;
+use formats::paths::normalize;
 use host::Host;
-use host::files::edit::whole_file::normalise_path;
 use host::files::{Creation, DesiredPath, Entry, FileKind, Mode, Stat, display_path, encoding};
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -151,8 +152,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn peek_is_binary(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.files().resolve_symlinks(&args.path)?;
     let is_file = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::File);
-    let content = if is_file { host.files().read(&path)?.unwrap_or_default() } else { Vec::new() };
-    let binary = content.iter().take(8 << 10).any(|byte| *byte == 0);
+    let content = if is_file { host.files().read_range(&path, 0, 8 << 10)? } else { Vec::new() };
+    let binary = content.contains(&0);
     host.with_path_info(
         &path,
         Outcome::new().with("path", lossless_path(&args.path)).with("appears_binary", binary),
@@ -234,13 +235,13 @@ fn state_name(stat: &Stat) -> &'static str {
 }
 
 /// Returns the attributes and timestamps that the task asks for.
-fn desired_attributes(args: &Args, touch: bool) -> Result<DesiredPath, ModuleError> {
+fn desired_attributes(args: &Args, host: &Host, touch: bool) -> Result<DesiredPath, ModuleError> {
     let default = if touch { "now" } else { "preserve" };
     let parse_time_argument = |argument: &Option<String>, format: &str| {
         match argument.as_deref().unwrap_or(default) {
         "preserve" => Ok(None),
         "now" => Ok(Some(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64())),
-        text => parse_time(text, format).map(Some).ok_or_else(|| {
+        text => parse_time(text, format, host.time_zone()).map(Some).ok_or_else(|| {
             path_error(args, format!("the time {text:?} does not match the format {format:?}, and is neither `now` nor `preserve`"))
         }),
     }
@@ -251,44 +252,19 @@ fn desired_attributes(args: &Args, touch: bool) -> Result<DesiredPath, ModuleErr
     Ok(DesiredPath { follow: args.follow, times: (access, modification), ..args.desired() })
 }
 
-/// Parses a UTC time in a `strptime` format with `%Y %m %d %H %M %S %%` into seconds since the Unix
-/// epoch. Returns `None` if it does not match.
-fn parse_time(text: &str, format: &str) -> Option<f64> {
-    let (mut fields, mut rest) = ([1970i64, 1, 1, 0, 0, 0], text);
-    let mut chars = format.chars();
-    while let Some(c) = chars.next() {
-        if c != '%' {
-            rest = rest.strip_prefix(c)?;
-            continue;
-        }
-        let (slot, digits) = match chars.next()? {
-            'Y' => (0, 4),
-            'm' => (1, 2),
-            'd' => (2, 2),
-            'H' => (3, 2),
-            'M' => (4, 2),
-            'S' => (5, 2),
-            '%' => {
-                rest = rest.strip_prefix('%')?;
-                continue;
-            }
-            _ => return None,
-        };
-        // As in C, every field except the year may omit its leading zero.
-        let available = rest.bytes().take(digits).take_while(u8::is_ascii_digit).count();
-        let digits = if slot == 0 { digits } else { available };
-        fields[slot] = rest.get(..digits)?.parse().ok()?;
-        rest = &rest[digits..];
-    }
-    let [y, m, d, hours, minutes, seconds] = fields;
-    let valid = rest.is_empty()
-        && (1..=12).contains(&m)
-        && (1..=31).contains(&d)
-        && hours < 24
-        && minutes < 60
-        && seconds < 62;
-    let days = days_from_civil(y, m, d);
-    valid.then_some((((days * 24 + hours) * 60 + minutes) * 60 + seconds) as f64)
+/// Parses a time in a `strptime` format into seconds since the Unix epoch. Without `%z`, the time is in
+/// `zone`. Returns `None` if it does not match.
+fn parse_time(text: &str, format: &str, zone: TimeZone) -> Option<f64> {
+    let parts = jiff::fmt::strtime::parse(format, text).ok()?;
+    // As in Python, the parts that a format lacks are those of the start of 1900.
+    let [hour, minute, second] =
+        [parts.hour(), parts.minute(), parts.second()].map(Option::unwrap_or_default);
+    let (year, month, day) = (parts.year(), parts.month(), parts.day());
+    let date =
+        parts.to_date().or(Date::new(year.unwrap_or(1900), month.unwrap_or(1), day.unwrap_or(1)));
+    let time = date.ok()?.at(hour, minute, second, parts.subsec_nanosecond().unwrap_or(0));
+    let zone = parts.offset().map_or(zone, TimeZone::fixed);
+    Some(zone.to_timestamp(time).ok()?.as_duration().as_secs_f64())
 }
 
 /// Implements `state: directory`: creates the directory and any missing parents, and sets its
@@ -303,7 +279,7 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
             format!("{} already exists as a {}", display_path(&args.path), state_name(&stat)),
         ));
     }
-    let attributes = desired_attributes(args, false)?;
+    let attributes = desired_attributes(args, host, false)?;
     let to_create = DesiredPath { entry: Some(Entry::Directory), ..attributes.clone() };
     // Missing parents get the same attributes, as in Ansible.
     let mut missing = Vec::new();
@@ -411,14 +387,15 @@ fn ensure_file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Some(_) => {}
     }
-    host.files().converge(&path, &desired_attributes(args, false)?)?;
+    let attributes = desired_attributes(args, host, false)?;
+    host.files().converge(&path, &attributes)?;
     host.with_path_info(&path, Outcome::new().with("path", lossless_path(&args.path)))
 }
 
 /// Implements `state: touch`: creates an empty file if needed, and sets times and attributes.
 fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.follow_symlink(&args.path)? } else { args.path.clone() };
-    let attributes = desired_attributes(args, true)?;
+    let attributes = desired_attributes(args, host, true)?;
     let entry = match host.files().stat(&path)? {
         Some(_) => None,
         None => Some(Entry::File(host::files::Content::of(Vec::new()))),
@@ -476,7 +453,7 @@ fn ensure_symlink(
     } else {
         args.path.parent().unwrap_or(Path::new("/"))
     };
-    let resolved_target = normalise_path(&base.join(&src));
+    let resolved_target = normalize(&base.join(&src));
     let assumptions_before = host.assumption_count();
     // Assume that a target which an earlier task may create exists. The apply fails if it does not.
     if !args.force
@@ -499,7 +476,7 @@ fn ensure_symlink(
     let to_create =
         DesiredPath { entry: Some(Entry::Link(PathBuf::from(&src))), ..DesiredPath::default() };
     host.without_declared_context(|host| host.files().converge(&args.path, &to_create))?;
-    let attributes = desired_attributes(args, false)?;
+    let attributes = desired_attributes(args, host, false)?;
     let has_attributes = attributes.owner.is_some()
         || attributes.group.is_some()
         || attributes.mode.is_some()
@@ -577,10 +554,9 @@ fn ensure_hard_link(
             ),
         ));
     }
-    host.files().converge(
-        &args.path,
-        &DesiredPath { entry: Some(Entry::Hard(source)), ..desired_attributes(args, false)? },
-    )?;
+    let attributes = desired_attributes(args, host, false)?;
+    let desired = DesiredPath { entry: Some(Entry::Hard(source)), ..attributes };
+    host.files().converge(&args.path, &desired)?;
     host.with_path_info(
         &args.path,
         Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str()),
@@ -595,6 +571,9 @@ mod tests {
 
     #[test]
     fn times_are_read_by_format() {
+        let berlin = TimeZone::posix("CET-1").unwrap();
+        assert_eq!(parse_time("1970-01-01 01", "%F %H", berlin), Some(0.0));
+        let parse_time = |text, format| parse_time(text, format, TimeZone::UTC);
         assert_eq!(parse_time("202001020304.05", "%Y%m%d%H%M.%S"), Some(1_577_934_245.0));
         assert_eq!(parse_time("2000-02-29", "%Y-%m-%d"), Some(951_782_400.0));
         assert_eq!(parse_time("202001011200.0", "%Y%m%d%H%M.%S"), Some(1_577_880_000.0));

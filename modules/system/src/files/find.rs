@@ -311,10 +311,10 @@ impl Search<'_> {
         path: &Path,
     ) -> Result<Result<bool, String>, ModuleError> {
         let Some(pattern) = &self.contains else { return Ok(Ok(true)) };
-        let bytes = host.files().read(path)?.unwrap_or_default();
+        let bytes = host.files().read_large(path)?.unwrap_or_default();
         let text = match &self.args.encoding {
-            None => match String::from_utf8(bytes) {
-                Ok(text) => text,
+            None => match str::from_utf8(&bytes) {
+                Ok(text) => std::borrow::Cow::Borrowed(text),
                 Err(_) => {
                     return Ok(Err(format!(
                         "Failed to decode the file '{}' with encoding: UTF-8 (Python default)",
@@ -323,7 +323,7 @@ impl Search<'_> {
                 }
             },
             Some(name) => match encoding::decode(&bytes, name, host) {
-                Ok(text) => text,
+                Ok(text) => text.into(),
                 Err(encoding::EncodingError::Unknown) => {
                     return Ok(Err(format!("unknown encoding: {name}")));
                 }

@@ -6,8 +6,10 @@ use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use host::Host;
 use host::files::FileKind;
+use host::files::content::large_content::require_size;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
+use protocol::wire::OUTPUT_LIMIT;
 use protocol::withheld::PRIVATE_CONTENT_MARKER;
 use std::io::Write;
 use std::path::PathBuf;
@@ -70,6 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let message = format!("Source is a directory and must be a file: {src_text}");
             return Err(not_a_file(message, "is_directory"));
         }
+        Some(stat) if args.most.is_none() => require_size(&src_text, stat.size, OUTPUT_LIMIT)?,
         Some(_) => {}
     }
     if host.is_generated_during_apply(&args.src) {

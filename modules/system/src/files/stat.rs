@@ -79,9 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(target) = &stat.target {
         // A symlink loop cannot be resolved, so use the link's own path.
         let source = match host.follow_symlink(&args.path) {
-            Err(ModuleError::Failed(_)) => {
-                host::files::edit::whole_file::normalise_path(&args.path)
-            }
+            Err(ModuleError::Failed(_)) => formats::paths::normalize(&args.path),
             resolved => resolved?,
         };
         fields.insert(Value::str("lnk_source"), source.display().to_string().into());

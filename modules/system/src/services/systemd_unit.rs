@@ -79,7 +79,8 @@ arguments! {
         ready_port: Option<u16>,
         /// The address for `ready_port`.
         ready_host: String = "localhost".to_string(),
-        /// The service is ready when this HTTP URL answers with a status of 2xx.
+        /// The service is ready when this HTTP URL answers with a status of 2xx. The certificate of a loopback
+        /// address is not checked.
         ready_url: Option<String>,
         /// The service is ready when this shell command succeeds within 30 seconds. It runs as the unit's
         /// user, and must change nothing. Plans, drift and undo run it only once an apply has recorded it.

@@ -4,9 +4,9 @@ mod kernel_value;
 mod running;
 
 use contract::{arguments, module};
+use formats::paths::normalize;
 use host::Host;
 use host::files::edit::lines::{Lines, require_single_line};
-use host::files::edit::whole_file::normalise_path;
 use host::files::{Content, DesiredPath, Entry};
 use host::ledger::{FilePart, FilePartKind};
 use protocol::choices;
@@ -140,7 +140,7 @@ fn ensure_read_at_boot(
         if host
             .files()
             .resolve_symlinks(&dir.join(name))
-            .is_ok_and(|resolved_path| normalise_path(&resolved_path) == file)
+            .is_ok_and(|resolved_path| normalize(&resolved_path) == file)
         {
             return Ok(());
         }

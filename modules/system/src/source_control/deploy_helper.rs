@@ -5,12 +5,10 @@ use contract::{arguments, module};
 use host::Host;
 use host::files::{DesiredPath, Entry, FileKind};
 use host::overlay::creators::HostObject;
-use host::processes::environment::CivilTime;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 choices! {
     pub enum State { Present = "present", Finalize = "finalize", Absent = "absent", Clean = "clean", Query = "query" }
@@ -162,10 +160,8 @@ fn build_facts(
             (Value::unknown("the time of the release"), Value::unknown("the time of the release"))
         }
         None => {
-            let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-            let CivilTime { year, month, day, hour, minute, second, .. } =
-                CivilTime::from_unix_time(now, host.time_zone().0);
-            let release = format!("{year:04}{month:02}{day:02}{hour:02}{minute:02}{second:02}");
+            let now = host.time_zone().to_datetime(jiff::Timestamp::now());
+            let release = now.strftime("%Y%m%d%H%M%S").to_string();
             (Value::str(&release), text(&releases.join(&release)))
         }
     };

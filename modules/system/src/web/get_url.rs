@@ -1,7 +1,6 @@
 //! The `get_url` module: downloads a file to the host.
 
 use super::download_origin::{self, Digests, Origin};
-use formats::calendar::civil_from_days;
 use formats::digest;
 use host::Host;
 use host::clients::http::{Request, Response, without_credentials};
@@ -323,15 +322,12 @@ fn save_download(
 /// Returns the file name from the `Content-Disposition` header, or else the last segment of the
 /// URL.
 pub(crate) fn file_name(response: &Response) -> String {
-    let header_name = response.header("content-disposition").and_then(|value| {
-        let name = value.split(';').find_map(|part| {
-            part.trim().strip_prefix("filename=").map(|n| n.trim_matches('"').to_string())
-        })?;
+    let header_name = response.suggested_file_name().and_then(|name| {
         // Never let the server choose the directory.
         name.rsplit('/').next().map(str::to_string).filter(|name| !name.is_empty() && name != "..")
     });
     header_name.unwrap_or_else(|| {
-        let path = response.url.split(['?', '#']).next().unwrap_or_default();
+        let path = response.url.trim().split(['?', '#']).next().unwrap_or_default();
         let path = path.split_once("://").map_or(path, |(_, rest)| rest);
         match path.rsplit_once('/') {
             Some((_, name)) if !name.is_empty() && name != ".." => name.to_string(),
@@ -451,7 +447,7 @@ fn find_digest(text: &str, algorithm: &str, source: &str, name: &str) -> Option<
         return Some(digest.to_string());
     }
     let length = digest::hex(algorithm, b"").map(|hex| hex.len());
-    let source = source.split(['?', '#']).next().unwrap_or(source);
+    let source = source.trim().split(['?', '#']).next().unwrap_or(source);
     // A list may have several algorithms, and one name in several directories.
     let fit = |(digest, file): &(&str, &str)| {
         let common_parts = file.rsplit('/').zip(source.rsplit('/')).take_while(|(a, b)| a == b);
@@ -464,16 +460,11 @@ fn find_digest(text: &str, algorithm: &str, source: &str, name: &str) -> Option<
 /// Formats a time as an HTTP date, such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110, section
 /// 5.6.7).
 pub(crate) fn http_date(seconds: f64) -> String {
-    const DAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
-    const MONTHS: [&str; 12] =
-        ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-    let seconds = seconds as i64;
-    let (days, seconds_of_day) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
-    let (year, month, day) = civil_from_days(days);
-    let (hours, minutes, seconds) =
-        (seconds_of_day / 3600, seconds_of_day / 60 % 60, seconds_of_day % 60);
-    let (weekday, month) = (DAYS[days.rem_euclid(7) as usize], MONTHS[month as usize - 1]);
-    format!("{weekday}, {day:02} {month} {year} {hours:02}:{minutes:02}:{seconds:02} GMT")
+    let time = jiff::Timestamp::from_second(seconds as i64).unwrap_or_default();
+    // No date is better than a wrong one: the server then sends the file.
+    jiff::fmt::rfc2822::DateTimePrinter::new()
+        .timestamp_to_rfc9110_string(&time)
+        .unwrap_or_default()
 }
 
 #[cfg(test)]

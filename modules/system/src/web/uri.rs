@@ -7,12 +7,13 @@ use formats::digest;
 use host::Host;
 use host::clients::http;
 use host::clients::http::{RedirectPolicy, Request, Response, without_credentials};
-use host::files::content::large_content::LargeContent;
-use host::files::{Content, DesiredPath, FileKind};
+use host::files::content::large_content::{LargeContent, require_size};
+use host::files::{Content, DesiredPath, FileKind, encoding};
 use host::ledger::{Marker, Recovery};
 use protocol::byte_text;
 use protocol::outcome::{Failure, FailureCause, ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use protocol::wire::OUTPUT_LIMIT;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -162,7 +163,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         response => response.map_err(|error| connection_failure(error, args, host))?,
     };
-    let outcome = response_outcome(args, &response, started_at);
+    let outcome = response_outcome(args, host, &response, started_at)?;
     let status = i64::from(response.status.unwrap_or(200));
     if !args.status_code.contains(&status) {
         let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
@@ -240,13 +241,10 @@ fn build_request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
         (None, None) => encode_body(args, host)?,
     };
     let content_type = content_type.or_else(|| match args.body_format {
-        BodyFormat::Json if args.src.is_some() || args.blob.is_some() => {
-            Some("application/json".into())
-        }
-        _ if args.src.is_some() || args.blob.is_some() => {
-            Some("application/x-www-form-urlencoded".into())
-        }
-        _ => None,
+        _ if body.is_none() => None,
+        BodyFormat::Json => Some("application/json".into()),
+        // The default of Python's `urllib`.
+        _ => Some("application/x-www-form-urlencoded".into()),
     });
     if let Some(content_type) = content_type.filter(|_| !has_content_type) {
         headers.push(("Content-Type".into(), content_type));
@@ -453,48 +451,45 @@ fn encode_part(file: Vec<u8>, encoding: Option<&str>) -> (&'static str, Vec<u8>)
 
 /// Builds the result that every response gives, successful or not: headers, status, URL, cookies,
 /// parsed `json` and, if asked for, `content`.
-fn response_outcome(args: &Args, response: &Response, started_at: Instant) -> Outcome {
+fn response_outcome(
+    args: &Args,
+    host: &mut Host,
+    response: &Response,
+    started_at: Instant,
+) -> Result<Outcome, ModuleError> {
     let mut outcome = Outcome::new();
     for (name, _) in &response.headers {
         let value = response.header(name).unwrap_or_default();
         let value = if name == "location" { http::join_url(&response.url, &value) } else { value };
         outcome = outcome.with(&name.replace('-', "_"), value);
     }
-    let content_type = response.header("content-type").unwrap_or_default();
-    let content_type = content_type.split(';').next().unwrap_or_default().trim();
-    if (content_type == "application/json"
-        || content_type.ends_with("+json")
-        || content_type == "text/json")
-        && let Ok(json) = Value::parse_json(&String::from_utf8_lossy(&response.body))
-    {
-        outcome = outcome.with("json", json);
+    let (media_type, charset) = response.content_type();
+    let is_json =
+        matches!(&*media_type, "application/json" | "text/json") || media_type.ends_with("+json");
+    // A large download is not parsed just because of its type.
+    if args.return_content || is_json && response.body.len() <= OUTPUT_LIMIT {
+        require_size("the response", response.body.len() as u64, OUTPUT_LIMIT)?;
+        // Like the bytes of an unknown character set, invalid ones are kept.
+        let text = charset.and_then(|name| encoding::decode(&response.body, &name, host).ok());
+        let text = text.unwrap_or_else(|| byte_text::decode_lossless(&response.body));
+        if is_json && let Ok(json) = Value::parse_json(&text) {
+            outcome = outcome.with("json", json);
+        }
+        if args.return_content {
+            outcome = outcome.with("content", text);
+        }
     }
-    if args.return_content {
-        outcome = outcome.with("content", byte_text::decode_lossless(&response.body));
-    }
-    let redirected =
-        response.url.trim_end_matches('/') != without_credentials(&args.url).trim_end_matches('/');
-    let jar = cookies(response);
+    let requested = without_credentials(args.url.trim());
+    let redirected = response.url.trim_end_matches('/') != requested.trim_end_matches('/');
+    let jar = &response.cookies;
     let jar_text: Vec<String> = jar.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    outcome
+    Ok(outcome
         .with("status", response.status.map(i64::from))
         .with("url", response.url.as_str())
         .with("redirected", redirected)
-        .with("cookies", Value::map(jar.into_iter().map(|(name, value)| (name, Value::str(value)))))
+        .with("cookies", Value::map(jar.iter().map(|(name, value)| (name, Value::str(value)))))
         .with("cookies_string", jar_text.join("; "))
-        .with("elapsed", started_at.elapsed().as_secs())
-}
-
-fn cookies(response: &Response) -> Vec<(String, String)> {
-    let cookie_headers = response.headers.iter().filter(|(name, _)| name == "set-cookie");
-    let pair = |value: &str| {
-        value
-            .split(';')
-            .next()?
-            .split_once('=')
-            .map(|(n, v)| (n.trim().to_string(), v.trim().to_string()))
-    };
-    cookie_headers.filter_map(|(_, value)| pair(value)).collect()
+        .with("elapsed", started_at.elapsed().as_secs()))
 }
 
 /// Saves the response body to `dest` and adds the file's details to the result. Does nothing
@@ -598,6 +593,21 @@ mod tests {
         );
         harness
             .apply(&MODULE, json!({"url": format!("{}/no", server.url), "status_code": "200,404"}));
+    }
+
+    #[test]
+    fn cookies_follow_redirects_and_headers_ignore_case() {
+        let server = Server::start(&[
+            ("/login", "302 Found\r\nLocation: /home\r\nSet-Cookie: id=7", ""),
+            ("/home", "200 OK\r\nContent-Type: Application/JSON; Charset=ISO-8859-1", "\"é\""),
+        ]);
+        let args = json!({"url": format!("{}/login\n", server.url), "method": "POST", "body": "a=b", "follow_redirects": "all"});
+        let (outcome, _) = ModuleHarness::new().apply(&MODULE, args);
+        assert_eq!(return_value_text(&outcome, "cookies_string"), "id=7");
+        assert_eq!(return_value_text(&outcome, "json"), "Ã©");
+        let requests = server.requests().join("\n").to_lowercase();
+        assert!(requests.contains("x-www-form-urlencoded"), "{requests}");
+        assert!(requests.contains("cookie: id=7"), "{requests}");
     }
 
     #[test]

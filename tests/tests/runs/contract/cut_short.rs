@@ -39,8 +39,8 @@ const IGNORED_PATHS: [&str; 17] = [
 /// Returns the tasks that make the agent die at a later system call.
 fn cutting_tasks(cut: usize) -> Vec<Value> {
     let attach = format!(
-        "systemd-run -q --collect strace -f -b execve -o /dev/null -p $PPID -e 'trace={SYSTEM_CALLS}' \
-         -e 'inject={SYSTEM_CALLS}:signal=KILL:when={cut}'; \
+        "sudo -n systemd-run -q --collect strace -f -b execve -o /dev/null -p $PPID -e 'trace={SYSTEM_CALLS}' \
+         -e 'inject={SYSTEM_CALLS}:signal=KILL:when={cut}' || exit; \
          while grep -q 'TracerPid:.0' /proc/$PPID/task/*/status; do sleep 0.02; done"
     );
     // Only the full agent has `uri`. The handover to it would end the trace.
@@ -49,6 +49,10 @@ fn cutting_tasks(cut: usize) -> Vec<Value> {
 
 pub(super) fn check(group: &str, packages: &[&str]) {
     let hosts = Hosts::start_with_sets(CUT_HOST + 1, &[packages, &["strace"]]).unwrap();
+    // A play may run as another user, whose agent is then the one to cut short.
+    for index in 0..=CUT_HOST {
+        hosts.sh(index, "echo 'ALL ALL=NOPASSWD: /usr/bin/systemd-run' >/etc/sudoers.d/cutting");
+    }
     let home = tempfile::tempdir().unwrap();
     let copy =
         std::process::Command::new("cp").arg("-rT").args([&contract_dir(), home.path()]).status();

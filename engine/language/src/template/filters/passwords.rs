@@ -1,8 +1,6 @@
 //! Password hashes in `/etc/shadow` format, for `password_hash` and the password lookup's `encrypt`
 //! option.
 
-mod crypt;
-
 use super::containers::random::PythonRandom;
 use crate::template::scope::volatile::are_volatile_values_constant;
 use crate::template::values::call_arguments::{self, DataFilter};
@@ -10,7 +8,7 @@ use crate::template::values::errors::template_error;
 use crate::template::values::frame::record_volatile_use;
 use crate::template::values::limits;
 use base64::Engine;
-use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
+use formats::crypt::{self, BCRYPT_BASE64, Sha};
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
@@ -38,15 +36,6 @@ pub(crate) enum Scheme {
     Sha512,
     Bcrypt,
 }
-
-/// bcrypt's base64 variant. 22 characters encode 16 bytes, plus four bits that are ignored.
-const BCRYPT_BASE64: GeneralPurpose = GeneralPurpose::new(
-    &base64::alphabet::BCRYPT,
-    GeneralPurposeConfig::new()
-        .with_encode_padding(false)
-        .with_decode_allow_trailing_bits(true)
-        .with_decode_padding_mode(base64::engine::DecodePaddingMode::RequireNone),
-);
 
 impl Scheme {
     /// Looks up a scheme by its name in either the filter or the lookup.
@@ -78,11 +67,7 @@ impl Scheme {
         if are_volatile_values_constant() {
             return Ok(".".repeat(self.salt_length()));
         }
-        let mut bytes = [0u8; 16];
-        let read = std::fs::File::open("/dev/urandom")
-            .and_then(|mut f| std::io::Read::read_exact(&mut f, &mut bytes));
-        read.map_err(|e| template_error(format!("cannot read /dev/urandom: {e}")))?;
-        let text = BCRYPT_BASE64.encode(bytes);
+        let text = BCRYPT_BASE64.encode(random_bytes::<16>()?);
         Ok(text[..self.salt_length()].to_owned())
     }
 }
@@ -121,47 +106,35 @@ pub(crate) fn hash_password(
             })
         }
     };
-    Ok(match scheme {
-        Scheme::Md5 => crypt::md5(password, salt),
-        Scheme::Sha256 => crypt::sha(
-            &ring::digest::SHA256,
-            "5",
-            password,
-            salt,
-            checked_rounds(1000..=999_999_999, 535_000)?,
-        ),
-        Scheme::Sha512 => crypt::sha(
-            &ring::digest::SHA512,
-            "6",
-            password,
-            salt,
-            checked_rounds(1000..=999_999_999, 656_000)?,
-        ),
+    let password = byte_text::to_raw_bytes(password);
+    let sha = |algorithm, default_rounds| {
+        let rounds = checked_rounds(1000..=999_999_999, default_rounds)?;
+        crypt::sha(algorithm, &password, salt, rounds)
+            .ok_or_else(|| template_error("Could not hash the secret: the rounds are invalid"))
+    };
+    match scheme {
+        Scheme::Md5 => Ok(crypt::md5("1", &password, salt)),
+        Scheme::Sha256 => sha(Sha::Sha256, 535_000),
+        Scheme::Sha512 => sha(Sha::Sha512, 656_000),
         Scheme::Bcrypt => {
-            bcrypt(password, salt, checked_rounds(4..=31, 12)?, ident.unwrap_or("2b"))?
+            bcrypt(&password, salt, checked_rounds(4..=31, 12)?, ident.unwrap_or("2b"))
         }
-    })
+    }
 }
 
-fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String, Error> {
+fn bcrypt(password: &[u8], salt: &str, rounds: u32, ident: &str) -> Result<String, Error> {
     if !matches!(ident, "2a" | "2b" | "2y") {
         return Err(template_error(format!(
             "unknown bcrypt variant `{ident}`; expected 2a, 2b or 2y"
         )));
     }
-    let decoded =
-        BCRYPT_BASE64.decode(salt).ok().and_then(|bytes| <[u8; 16]>::try_from(bytes).ok());
-    let salt = decoded
+    let salt = crypt::bcrypt_salt(salt)
         .ok_or_else(|| template_error("the salt is not 22 characters of bcrypt's base64"))?;
-    let mut secret = byte_text::to_raw_bytes(password);
-    secret.push(0);
-    secret.truncate(72);
-    let hash = bcrypt::bcrypt(rounds, salt, &secret);
-    Ok(format!(
-        "${ident}${rounds:02}${}{}",
-        BCRYPT_BASE64.encode(salt),
-        BCRYPT_BASE64.encode(&hash[..23])
-    ))
+    Ok(crypt::bcrypt(ident, password, salt, rounds))
+}
+
+fn random_bytes<const N: usize>() -> Result<[u8; N], Error> {
+    formats::random::bytes().map_err(|e| template_error(format!("cannot read random bytes: {e}")))
 }
 
 /// Generates a random password of `length` characters from an alphabet. The result is deterministic
@@ -175,25 +148,18 @@ pub(crate) fn generate_password(
         return Err(template_error("the character set for the password is empty"));
     }
     limits::check_item_count(length)?;
-    let Some(seed) = seed else { return password_from_urandom(alphabet, length) };
+    let Some(seed) = seed else { return random_password(alphabet, length) };
     let mut rng = PythonRandom::seeded(seed);
     Ok((0..length).map(|_| alphabet[rng.random_below(alphabet.len() as u64) as usize]).collect())
 }
 
-/// Generates a password of `length` characters from an alphabet, using `/dev/urandom`.
-fn password_from_urandom(alphabet: &[char], length: usize) -> Result<String, Error> {
+/// Generates a password of `length` characters from an alphabet.
+fn random_password(alphabet: &[char], length: usize) -> Result<String, Error> {
     record_volatile_use("a random password");
-    use std::io::Read;
-    let mut source = std::fs::File::open("/dev/urandom")
-        .map_err(|e| template_error(format!("cannot open /dev/urandom: {e}")))?;
     let limit = u32::MAX - u32::MAX % alphabet.len() as u32;
     let mut out = Vec::with_capacity(length);
-    let mut word = [0u8; 4];
     while out.len() < length {
-        source
-            .read_exact(&mut word)
-            .map_err(|e| template_error(format!("cannot read /dev/urandom: {e}")))?;
-        let word = u32::from_ne_bytes(word);
+        let word = u32::from_ne_bytes(random_bytes()?);
         if word < limit {
             out.push(alphabet[word as usize % alphabet.len()]);
         }

@@ -5,7 +5,7 @@ use crate::files::planned::{self, PathLookup};
 use crate::source::{Source, SourceLocation};
 use crate::template::before_2_19::{self, Conversion, verbatim};
 use crate::template::filters::text::paths::{self, glob};
-use crate::template::filters::text::patterns::{compile_pattern, glob_to_regex};
+use crate::template::filters::text::patterns::compile_pattern;
 use crate::template::rendering::evaluate::evaluate_with;
 use crate::template::scope::settings;
 use crate::template::syntax::delimiters::Syntax;
@@ -223,10 +223,8 @@ fn template_variables(
 /// Returns the files that match a pattern once the planned changes are made.
 fn planned_glob(pattern: &Path) -> Result<Vec<PathBuf>, Error> {
     let absolute_pattern = std::path::absolute(pattern).unwrap_or_else(|_| pattern.to_owned());
-    let matcher = glob_to_regex(&absolute_pattern.to_string_lossy());
-    let is_match = |path: &str| {
-        matcher.as_ref().is_some_and(|matcher| matcher.is_match(path).unwrap_or(false))
-    };
+    let is_match =
+        |path: &str| protocol::wildcard::matches_path(&absolute_pattern.to_string_lossy(), path);
     planned::glob_matches(pattern, glob(pattern), &is_match)
         .map_err(|reason| taint::unknown_error(&reason))
 }

@@ -218,8 +218,7 @@ fn inventory_hostnames(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error>
 
 /// Returns the hosts whose name or group matches a glob pattern.
 fn hosts_matching_glob(pattern: &str, groups: &Value, all_hosts: &[Value]) -> Vec<Value> {
-    let Some(regex) = patterns::glob_to_regex(pattern) else { return Vec::new() };
-    let is_match = |name: &Value| regex.is_match(&name.to_string()).unwrap_or(false);
+    let is_match = |name: &Value| protocol::wildcard::matches(pattern, &name.to_string());
     let matching_groups = groups.as_map().into_iter().flatten().filter(|(name, _)| is_match(name));
     let members: Vec<Value> =
         matching_groups.flat_map(|(_, m)| m.as_list().unwrap_or_default().to_vec()).collect();

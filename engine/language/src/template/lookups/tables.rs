@@ -64,7 +64,7 @@ impl IniOptions {
             if line.is_indented
                 && let Some((_, Some(last))) = target.last_mut()
             {
-                *last = format!("{last}\n{trimmed}");
+                *last = format!("{last}{}{trimmed}", "\n".repeat(1 + line.blank_lines_before));
                 continue;
             }
             let (key, value) = match line.entry(&['=', ':'], &[]) {
@@ -186,40 +186,13 @@ fn ini(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Parses CSV into rows. Quoted fields may contain the delimiter and line breaks, and `""` is an
-/// escaped quote (RFC 4180).
-fn parse_csv(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
-    let (mut rows, mut row, mut field) = (Vec::new(), Vec::new(), String::new());
-    let (mut quoted, mut at_field_start) = (false, true);
-    let mut chars = text.chars().peekable();
-    while let Some(c) = chars.next() {
-        match c {
-            c if quoted && c == quote => match chars.peek() == Some(&quote) {
-                true => field.extend(chars.next()),
-                false => quoted = false,
-            },
-            c if c == quote && at_field_start => (quoted, at_field_start) = (true, false),
-            c if !quoted && c == delimiter => {
-                row.push(std::mem::take(&mut field));
-                at_field_start = true;
-            }
-            '\r' | '\n' if !quoted => {
-                row.push(std::mem::take(&mut field));
-                rows.push(std::mem::take(&mut row));
-                at_field_start = true;
-                chars.next_if(|n| c == '\r' && *n == '\n');
-            }
-            c => {
-                field.push(c);
-                at_field_start = false;
-            }
-        }
-    }
-    if !field.is_empty() || !row.is_empty() {
-        row.push(field);
-        rows.push(row);
-    }
-    rows
+/// Parses CSV into rows, which may differ in length.
+fn parse_csv(text: &str, delimiter: u8, quote: u8) -> Result<Vec<Vec<String>>, String> {
+    let mut builder = csv::ReaderBuilder::new();
+    builder.has_headers(false).flexible(true).delimiter(delimiter).quote(quote);
+    let rows = builder.from_reader(text.as_bytes()).into_records();
+    let rows = rows.map(|row| Ok(row?.iter().map(str::to_owned).collect()));
+    rows.collect::<csv::Result<_>>().map_err(|error| error.to_string())
 }
 
 /// What a term of `csvfile` looks for.
@@ -227,8 +200,8 @@ struct CsvQuery<'a> {
     key: &'a str,
     key_column: usize,
     value_column: usize,
-    delimiter: char,
-    quote: char,
+    delimiter: u8,
+    quote: u8,
 }
 
 impl CsvQuery<'_> {
@@ -237,15 +210,15 @@ impl CsvQuery<'_> {
     fn find(&self, text: &str) -> Result<Option<String>, String> {
         let CsvQuery { key, key_column, value_column, .. } = *self;
         let has_key = |row: &&Vec<String>| row.get(key_column).is_some_and(|field| field == key);
-        let rows = parse_csv(text, self.delimiter, self.quote);
+        let rows = parse_csv(text, self.delimiter, self.quote)?;
         if let Some(row) = rows.iter().find(has_key) {
             let missing =
                 || format!("the row `{key}` has no column {value_column}; columns count from 0");
             return row.get(value_column).cloned().map(Some).ok_or_else(missing);
         }
         let split_rows = |rows: &[Vec<String>]| rows.iter().filter(|row| row.len() > 1).count();
-        for (delimiter, name) in [(';', ";"), (',', ","), ('\t', "TAB")] {
-            let other = parse_csv(text, delimiter, self.quote);
+        for (delimiter, name) in [(b';', ";"), (b',', ","), (b'\t', "TAB")] {
+            let other = parse_csv(text, delimiter, self.quote)?;
             if other.iter().any(|row| has_key(&row) && row.len() > 1)
                 && split_rows(&other) >= split_rows(&rows)
             {
@@ -286,14 +259,18 @@ fn csvfile(request: &LookupRequest<'_>) -> Result<Vec<Value>, Error> {
             }),
         };
         let (value_column, key_column) = (column("col", 1)?, column("keycol", 0)?);
-        let char_option = |name: &str, default: char| {
-            Ok::<_, Error>(match inline.string_option(request, name)?.as_deref() {
-                Some("TAB" | "t" | "\\t") => '\t',
-                Some(given) => given.chars().next().unwrap_or(default),
-                None => default,
-            })
+        let char_option = |name: &str, default: u8| match inline
+            .string_option(request, name)?
+            .unwrap_or_default()
+            .as_bytes()
+        {
+            [] => Ok(default),
+            b"TAB" | b"t" | b"\\t" => Ok(b'\t'),
+            [first, ..] if first.is_ascii() => Ok(*first),
+            _ => Err(template_error(format!("Option '{name}' must be an ASCII character"))),
         };
-        let (delimiter, quote) = (char_option("delimiter", '\t')?, char_option("quotechar", '"')?);
+        let (delimiter, quote) =
+            (char_option("delimiter", b'\t')?, char_option("quotechar", b'"')?);
         let file = inline.string_option(request, "file")?.unwrap_or_else(|| "ansible.csv".into());
         let (_, bytes) = read_bytes(request, &file, "files")?;
         let text = match inline.string_option(request, "encoding")? {
@@ -320,7 +297,7 @@ mod tests {
     #[test]
     fn a_misread_file_is_not_a_missing_key() {
         let find = |text: &str, value_column| {
-            CsvQuery { key: "db", key_column: 0, value_column, delimiter: ',', quote: '"' }
+            CsvQuery { key: "db", key_column: 0, value_column, delimiter: b',', quote: b'"' }
                 .find(text)
         };
         assert_eq!(find("web,1\ndb,2\n", 1), Ok(Some("2".into())));

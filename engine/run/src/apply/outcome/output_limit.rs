@@ -1,11 +1,48 @@
-//! Limits `stdout_lines` and `stderr_lines`. A list of short lines takes thirty times the memory of
+//! Limits the output that a result keeps. A list of short lines takes thirty times the memory of
 //! their text.
 
+use super::TaskOutcome;
 use super::action_result::ActionResult;
+use language::diagnostic::Diagnostic;
 use plan::event::Status;
 use protocol::value::Value;
 
 const MAX_LINES: usize = 2_000_000;
+/// The output of all items of a loop on one host.
+const MAX_LOOP_BYTES: usize = 128 << 20;
+const SHORTER_OUTPUT_HINT: &str = "redirect the output to a file, or filter it on the host";
+
+/// Adds the output of a loop item to `kept_bytes`, or drops it if the loop would keep too much. An
+/// item of a registered loop then fails.
+pub(crate) fn limit_loop_output(
+    item: &mut TaskOutcome,
+    kept_bytes: &mut usize,
+    is_registered: bool,
+) {
+    const OUTPUTS: [&str; 3] = ["stdout", "stderr", "content"];
+    let size_of = |name: &str| Some(item.value.get(name)?.reveal().as_str()?.len());
+    let sizes = OUTPUTS.map(size_of);
+    let total = *kept_bytes + sizes.iter().flatten().sum::<usize>();
+    if total <= MAX_LOOP_BYTES {
+        *kept_bytes = total;
+        return;
+    }
+    for (name, _) in OUTPUTS.into_iter().zip(sizes).filter(|(_, size)| size.is_some()) {
+        item.set_result_entry(name, Value::str(""));
+        if name != "content" {
+            item.set_result_entry(&format!("{name}_lines"), Value::list([]));
+        }
+    }
+    if is_registered {
+        let limit = MAX_LOOP_BYTES >> 20;
+        let message =
+            format!("the loop's items returned more than the {limit} MiB that can be registered");
+        item.fail_with_evaluation_error(
+            "msg",
+            &Diagnostic::input(message).hint(SHORTER_OUTPUT_HINT),
+        );
+    }
+}
 
 /// Leaves the line list empty for a stream with too many lines. If the playbook can read the result
 /// (`is_result_read`), the task also fails, as it does if the host has truncated the output.
@@ -54,5 +91,5 @@ fn withhold(result: &mut ActionResult, stream: &str, message: String) {
     result.returns.insert(stream.into(), Value::str(""));
     result.returns.insert("msg".into(), message.as_str().into());
     (result.status, result.message) = (Status::Failed, Some(message));
-    result.hint = Some("redirect the output to a file, or filter it on the host".into());
+    result.hint = Some(SHORTER_OUTPUT_HINT.into());
 }

@@ -5,6 +5,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::loop_items::{LoopControl, LoopItems};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
+use crate::apply::outcome::output_limit::limit_loop_output;
 use crate::vars::{ExpectedEffects, HostScope};
 use futures::stream;
 use futures::stream::StreamExt;
@@ -92,7 +93,7 @@ impl TaskContext<'_> {
                 self.run_item(&control, &items, number, &earlier_effects, &previous_result)
             })
             .buffered(max_in_flight);
-        let mut outcomes = Vec::new();
+        let (mut outcomes, mut output_bytes) = (Vec::new(), 0);
         // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all
         // items are ignored.
         let mut failure_ignored = false;
@@ -111,6 +112,7 @@ impl TaskContext<'_> {
                 outcome = self.run_single(&scope).await;
             }
             step_count = self.run.records.journal.finished_step_count(self.host);
+            limit_loop_output(&mut outcome, &mut output_bytes, self.task.register.is_some());
             outcome.set_item(item);
             outcome.set_result_entry("ansible_loop_var", Value::str(&control.variable));
             if control.variable != "item" {

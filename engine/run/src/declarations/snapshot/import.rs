@@ -2,10 +2,8 @@
 
 use super::{OMITTED, RecordedResult, SecretTest, Snapshot, without_secrets};
 use crate::vars::fact_names::GATHERED_FACTS;
-use formats::calendar::CivilTime;
 use protocol::value::{Map, Value};
 use std::collections::HashSet;
-use std::time::Duration;
 
 impl Snapshot {
     /// The query of imported facts. A cache does not say which arguments gathered them.
@@ -51,10 +49,8 @@ impl Snapshot {
         });
         *self.contents.entry("setup".into()).or_default() += 1;
         if gathered_at_seconds < self.recorded_at_seconds {
-            let CivilTime { year, month, day, hour, minute, second, .. } =
-                CivilTime::from_unix_time(Duration::from_secs(gathered_at_seconds), 0);
-            self.recorded_at =
-                format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z");
+            let time = jiff::Timestamp::from_second(gathered_at_seconds.cast_signed());
+            self.recorded_at = time.unwrap_or_default().to_string();
             self.recorded_at_seconds = gathered_at_seconds;
         }
     }

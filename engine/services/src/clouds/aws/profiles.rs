@@ -18,9 +18,7 @@ impl Profiles {
     pub fn read(environment: &Environment) -> Profiles {
         let text = |variable: &str, default_path: &str| {
             let path = environment.expand_path(environment.get(variable).unwrap_or(default_path));
-            std::fs::read(path)
-                .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
-                .unwrap_or_default()
+            std::fs::read(path).map(|bytes| formats::text::decode_lossy(&bytes)).unwrap_or_default()
         };
         let mut profiles = Profiles::default();
         profiles.add(&text("AWS_CONFIG_FILE", "~/.aws/config"), false);
@@ -33,7 +31,7 @@ impl Profiles {
     /// for the credentials file, whose sections have no `profile` prefix.
     fn add(&mut self, text: &str, is_credentials_file: bool) {
         let (mut section, mut parent_key) = (None, None);
-        for line in ini::lines(text.trim_start_matches('\u{feff}')) {
+        for line in ini::lines(text) {
             // A header without its closing bracket still starts a section.
             if let Some(name) = line.section().or(line.text.strip_prefix('[')) {
                 let words: Vec<&str> = name.split_whitespace().collect();
@@ -99,7 +97,7 @@ mod tests {
     #[test]
     fn both_files_make_a_profile() {
         let mut profiles = Profiles::default();
-        let config = "\u{feff}[default]\r\nregion = eu-west-1\r\n[profile 'dev']\nregion=us-east-2 # near\nservices = local\n\
+        let config = "[default]\r\nregion = eu-west-1\r\n[profile 'dev']\nregion=us-east-2 # near\nservices = local\n\
                       s3 =\n  addressing_style = path\nOutput = json\n[services local]\nec2 =\n  endpoint_url = http://127.0.0.1:1\n[stray]\nregion = x\n";
         profiles.add(config, false);
         profiles.add("# keys\n[default]\naws_access_key_id = A\n[dev]\nregion = us-east-3\n", true);

@@ -40,12 +40,10 @@ pub(super) fn sign_request(
         Timestamp::from_second(unix_time.as_secs().cast_signed()).unwrap_or(Timestamp::MAX);
     let date = instant.strftime("%Y%m%d").to_string();
     let time = instant.strftime("%Y%m%dT%H%M%SZ").to_string();
-    let rest = request.url.split_once("://").map_or(request.url.as_str(), |(_, rest)| rest);
-    let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
-    let default_port = if request.url.starts_with("https:") { ":443" } else { ":80" };
-    let host = authority.strip_suffix(default_port).unwrap_or(authority).to_owned();
-    let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let path = if path.is_empty() { "/" } else { path }.to_owned();
+    // Sending reports an invalid URL.
+    let Ok(url) = host::clients::http::parse_url(&request.url) else { return request };
+    let host = url.authority().to_owned();
+    let (path, query) = (url.path().to_owned(), url.query().unwrap_or_default());
     // Every service except S3 expects the path to be encoded twice in the canonical request.
     let path = if client.service == "s3" {
         path

@@ -4,7 +4,7 @@
 
 use super::layout::{self, names, parent};
 use super::references::{self, Reference, References, entries};
-use crate::cli::diff::tree::normalize;
+use formats::paths::normalize;
 use language::yaml::Node;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::path::Path;
@@ -430,12 +430,8 @@ fn pattern_parts(pattern: &str) -> Vec<&str> {
 
 /// Returns true if a path and a pattern match from their ends, as far as the shorter one goes.
 fn ends_alike(path: &Path, parts: &[&str]) -> bool {
-    names(path).rev().zip(parts.iter().rev()).all(|(name, part)| matches_wildcards(name, part))
-}
-
-fn matches_wildcards(name: &str, pattern: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else { return name == pattern };
-    let (middle, end) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let inner = name.strip_prefix(start).and_then(|name| name.strip_suffix(end));
-    inner.is_some_and(|inner| middle.split('*').all(|piece| inner.contains(piece)))
+    names(path)
+        .rev()
+        .zip(parts.iter().rev())
+        .all(|(name, part)| protocol::wildcard::matches_stars(part, name))
 }

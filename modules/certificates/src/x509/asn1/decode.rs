@@ -26,10 +26,10 @@ impl<'a> Element<'a> {
 
     /// Decodes the content as an object identifier in dotted form, e.g. `2.5.4.3`.
     pub(crate) fn oid(&self) -> String {
-        let mut numbers: Vec<u64> = Vec::new();
-        let mut number = 0u64;
+        let mut numbers: Vec<u128> = Vec::new();
+        let mut number = 0u128;
         for byte in self.content {
-            number = number << 7 | u64::from(byte & 0x7f);
+            number = number << 7 | u128::from(byte & 0x7f);
             if byte & 0x80 == 0 {
                 // The first two arcs are encoded as one number.
                 if numbers.is_empty() {
@@ -41,7 +41,7 @@ impl<'a> Element<'a> {
                 number = 0;
             }
         }
-        numbers.iter().map(u64::to_string).collect::<Vec<_>>().join(".")
+        numbers.iter().map(u128::to_string).collect::<Vec<_>>().join(".")
     }
 
     /// Returns the bytes of a BIT STRING without its leading count of unused bits; keys and
@@ -138,33 +138,13 @@ pub(crate) fn encode_pem(label: &str, der: &[u8]) -> String {
 
 /// Converts an unsigned big-endian integer to a value. The integer can have any size.
 pub(crate) fn decode_unsigned_integer(bytes: &[u8]) -> Value {
-    // Extract nine digits at a time: a remainder that small fits in a `u64` together with a 32-bit
-    // word.
-    const BILLION: u64 = 1_000_000_000;
-    let mut quotient: Vec<u64> = bytes
-        .rchunks(4)
-        .rev()
-        .map(|word| word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte)))
-        .collect();
-    let mut parts = Vec::new();
-    while let Some(first) = quotient.iter().position(|word| *word != 0) {
-        let mut remainder = 0;
-        for word in &mut quotient[first..] {
-            let dividend = remainder << 32 | *word;
-            (*word, remainder) = (dividend / BILLION, dividend % BILLION);
-        }
-        parts.push(remainder);
-    }
-    let mut text = parts.pop().unwrap_or_default().to_string();
-    text.extend(parts.iter().rev().map(|part| format!("{part:09}")));
+    let text = num_bigint::BigUint::from_bytes_be(bytes).to_string();
     Value::parse_integer(&text).unwrap_or_else(|| Value::from(text))
 }
 
 /// Returns the bit length of an unsigned big-endian integer.
 pub(super) fn bit_length(number: &[u8]) -> i64 {
-    let first = number.iter().position(|byte| *byte != 0).unwrap_or(number.len());
-    let bits = number.get(first).map_or(0, |byte| 8 - byte.leading_zeros() as usize);
-    (bits + 8 * number.len().saturating_sub(first + 1)) as i64
+    num_bigint::BigUint::from_bytes_be(number).bits().cast_signed()
 }
 
 /// Formats bytes as colon-separated lower-case hex, e.g. `00:ff`.
@@ -206,6 +186,13 @@ mod tests {
             (oid(&[0x2a, 0x86, 0x48]), oid(&[0x55, 4, 3]), oid(&[0x88, 0x37])),
             ("1.2.840".into(), "2.5.4.3".into(), "2.999".into())
         );
+    }
+
+    #[test]
+    fn an_oid_may_be_a_uuid() {
+        let text = "2.25.329800735698586629295641978511506172918";
+        let der = super::super::encode::encode_oid(text).unwrap();
+        assert_eq!((der.len(), DerReader(&der).next().unwrap().oid().as_str()), (22, text));
     }
 
     #[test]

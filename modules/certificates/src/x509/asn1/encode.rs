@@ -42,13 +42,13 @@ pub(crate) fn encode_unsigned_integer(bytes: &[u8]) -> Vec<u8> {
 /// valid one.
 pub(crate) fn encode_oid(text: &str) -> Option<Vec<u8>> {
     let numbers =
-        text.split('.').map(|number| number.parse::<u64>().ok()).collect::<Option<Vec<_>>>()?;
+        text.split('.').map(|number| number.parse::<u128>().ok()).collect::<Option<Vec<_>>>()?;
     let [first @ 0..=2, second, rest @ ..] = &numbers[..] else { return None };
     let first_subidentifier =
         (*first == 2 || *second < 40).then(|| second.checked_add(first * 40)).flatten()?;
     let mut content = Vec::new();
     for number in std::iter::once(first_subidentifier).chain(rest.iter().copied()) {
-        let groups = (u64::BITS - number.leading_zeros()).div_ceil(7).max(1);
+        let groups = (u128::BITS - number.leading_zeros()).div_ceil(7).max(1);
         content.extend(
             (0..groups)
                 .rev()
@@ -153,14 +153,11 @@ pub(crate) fn encode_general_name(name: &str) -> Result<Vec<u8>, ModuleError> {
 
 /// Converts a domain name to Punycode: `bücher.example` becomes `xn--bcher-kva.example` (RFC 3492).
 fn punycode_domain(text: &str) -> Result<String, ModuleError> {
-    let label = |label: &str| match label.is_ascii() {
-        true => Ok(label.to_string()),
-        false => punycode::encode(&label.to_lowercase()).map(|label| format!("xn--{label}")),
-    };
-    let labels: Result<Vec<String>, ()> = text.split('.').map(label).collect();
-    labels
-        .map(|labels| labels.join("."))
-        .map_err(|()| ModuleError::failed(format!("{text:?} is not a valid domain name")))
+    if text.is_ascii() {
+        return Ok(text.to_owned());
+    }
+    idna::domain_to_ascii(text)
+        .map_err(|_| ModuleError::failed(format!("{text:?} is not a valid domain name")))
 }
 
 /// Parses an IP address into its bytes, or a network (`10.0.0.0/8` or `10.0.0.0/255.0.0.0`) into
@@ -236,14 +233,8 @@ pub(crate) fn parse_directory_name(
 
 /// Parses hex such as `00:11:22` into bytes; the colons are optional.
 pub(crate) fn parse_hex(text: &str) -> Result<Vec<u8>, ModuleError> {
-    let digits = text.replace(':', "");
-    let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
-    let is_hex = !digits.is_empty()
-        && digits.len().is_multiple_of(2)
-        && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    let bytes = is_hex
-        .then(|| digits.as_bytes().chunks(2).map(byte).collect::<Option<Vec<u8>>>())
-        .flatten();
+    let bytes = data_encoding::HEXLOWER_PERMISSIVE.decode(text.replace(':', "").as_bytes());
+    let bytes = bytes.ok().filter(|bytes| !bytes.is_empty());
     bytes.ok_or_else(|| {
         Failure::new(format!("{text:?} is not a sequence of bytes"))
             .hint("write them in hex, such as 00:11:22")

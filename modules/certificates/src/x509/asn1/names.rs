@@ -204,9 +204,11 @@ impl Encoding {
     /// if that is not needed or fails.
     fn convert_label(self, label: &str) -> String {
         let converted = match (self, label.strip_prefix("xn--")) {
-            (Encoding::Unicode, Some(encoded_label)) => punycode::decode(encoded_label).ok(),
+            (Encoding::Unicode, Some(encoded_label)) => {
+                idna::punycode::decode_to_string(encoded_label)
+            }
             (Encoding::Idna, None) if !label.is_ascii() => {
-                punycode::encode(label).ok().map(|label| format!("xn--{label}"))
+                idna::punycode::encode_str(label).map(|label| format!("xn--{label}"))
             }
             _ => None,
         };

@@ -9,18 +9,7 @@ pub fn decimal_to_colon_hex(digits: &str) -> Option<String> {
     if digits.is_empty() || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
         return None;
     }
-    let mut bytes: Vec<u8> = Vec::new();
-    for digit in digits.bytes() {
-        // `bytes` is little-endian until it is reversed below.
-        let mut carry = u32::from(digit - b'0');
-        for byte in &mut bytes {
-            let all = u32::from(*byte) * 10 + carry;
-            (*byte, carry) = (all as u8, all >> 8);
-        }
-        bytes.extend((carry > 0).then_some(carry as u8));
-    }
-    bytes.reverse();
-    Some(if bytes.is_empty() { "00".into() } else { colon_hex(&bytes) })
+    Some(colon_hex(&digits.parse::<num_bigint::BigUint>().ok()?.to_bytes_be()))
 }
 
 /// Parses a serial number in colon-separated hex, such as `30:39`, into a number.

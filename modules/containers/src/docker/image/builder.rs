@@ -170,7 +170,7 @@ fn run_build(
         .into_iter()
         .collect();
     let call = DockerRequest {
-        body: Some((context, "application/x-tar")),
+        body: Some((context.into(), "application/x-tar")),
         read_timeout: request_timeout,
         headers,
         ..DockerRequest::new("POST", format!("/build?{query}"))

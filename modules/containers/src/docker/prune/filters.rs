@@ -1,7 +1,7 @@
 //! The filters of `docker system prune --filter`: `until`, `label`, `label!`, `dangling` and `all`.
 
 use super::super::parse_duration_nanos;
-use formats::calendar::days_from_civil;
+use jiff::tz::TimeZone;
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::Value as Json;
@@ -21,12 +21,12 @@ pub(super) struct Filters {
 
 impl Filters {
     /// Parses the filter option named `option`, rejecting filters that are not in `supported`.
-    /// `utc_offset_minutes` is the UTC offset for dates without a zone.
+    /// `zone` is that of dates which name none.
     pub(super) fn parse(
         option: &str,
         entries: Option<&Map>,
         supported: &[&str],
-        utc_offset_minutes: i64,
+        zone: &TimeZone,
     ) -> Result<Filters, ModuleError> {
         let mut filters = Filters::default();
         for (name, value) in entries.into_iter().flatten() {
@@ -53,10 +53,8 @@ impl Filters {
             for text in &texts {
                 match name.as_str() {
                     "until" => {
-                        filters.until = Some(
-                            parse_timestamp(text, utc_offset_minutes)
-                                .ok_or_else(|| invalid_value(text))?,
-                        )
+                        filters.until =
+                            Some(parse_timestamp(text, zone).ok_or_else(|| invalid_value(text))?)
                     }
                     "label" => filters.labels.push(text.clone()),
                     "label!" => filters.excluded_labels.push(text.clone()),
@@ -71,8 +69,9 @@ impl Filters {
     /// Returns true if an object with this creation time and these labels passes the `until` and
     /// label filters.
     pub(super) fn accepts(&self, created: &Json, labels: &Json) -> bool {
-        let created =
-            created.as_f64().or_else(|| created.as_str().and_then(|text| parse_timestamp(text, 0)));
+        let created = created
+            .as_f64()
+            .or_else(|| created.as_str().and_then(|text| parse_timestamp(text, &TimeZone::UTC)));
         let old_enough =
             self.until.is_none_or(|until| created.is_some_and(|created| created < until));
         let has_label = |label: &String| match label.split_once('=') {
@@ -87,7 +86,7 @@ impl Filters {
 
 /// Parses a time as Docker does, into seconds since 1970: a duration before now, a Unix timestamp,
 /// or a date with optional time and zone.
-fn parse_timestamp(text: &str, utc_offset_minutes: i64) -> Option<f64> {
+fn parse_timestamp(text: &str, zone: &TimeZone) -> Option<f64> {
     if let Ok(seconds) = text.parse() {
         return Some(seconds);
     }
@@ -95,29 +94,10 @@ fn parse_timestamp(text: &str, utc_offset_minutes: i64) -> Option<f64> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?.as_secs_f64();
         return Some(now - before as f64 / 1e9);
     }
-    let number = |from: usize, to: usize| text.get(from..to)?.parse::<i64>().ok();
-    let (year, month, day) = (number(0, 4)?, number(5, 7)?, number(8, 10)?);
-    let (mut seconds, mut rest) = (0.0, text.get(10..)?);
-    if let Some(time) = rest.strip_prefix('T') {
-        let end = time.find(['Z', '+', '-']).unwrap_or(time.len());
-        let mut parts = time[..end].split(':').map(|part| part.parse::<f64>().ok());
-        seconds = parts.next()?? * 3600.0
-            + parts.next().unwrap_or(Some(0.0))? * 60.0
-            + parts.next().unwrap_or(Some(0.0))?;
-        rest = &time[end..];
-    }
-    let offset_minutes = match rest.split_at_checked(1) {
-        None => utc_offset_minutes,
-        Some(("Z", "")) => 0,
-        Some((sign @ ("+" | "-"), zone)) => {
-            let (hours, minutes) = zone.split_once(':')?;
-            let offset_minutes = hours.parse::<i64>().ok()? * 60 + minutes.parse::<i64>().ok()?;
-            if sign == "+" { offset_minutes } else { -offset_minutes }
-        }
-        Some(_) => return None,
-    };
-    let days = days_from_civil(year, month, day);
-    Some((days * 86400 - offset_minutes * 60) as f64 + seconds)
+    let pieces = jiff::fmt::temporal::Pieces::parse(text).ok()?;
+    let zone = pieces.to_numeric_offset().map_or(zone.clone(), TimeZone::fixed);
+    let time = pieces.date().to_datetime(pieces.time().unwrap_or_default());
+    Some(zone.to_timestamp(time).ok()?.as_duration().as_secs_f64())
 }
 
 /// Converts a task's filters to the JSON of Docker's `filters` parameter: a list of strings per
@@ -147,18 +127,28 @@ mod tests {
             ("2023-11-15T00:13:20.5+02:00", 1_700_000_000.5),
             ("2023-11-14T23:13:20", 1_700_000_000.0),
         ] {
-            assert_eq!(parse_timestamp(text, 60), Some(seconds), "{text}");
+            assert_eq!(
+                parse_timestamp(text, &TimeZone::posix("CET-1").unwrap()),
+                Some(seconds),
+                "{text}"
+            );
         }
-        let hour = parse_timestamp("1h", 0).unwrap() - parse_timestamp("2h", 0).unwrap();
+        let hour = parse_timestamp("1h", &TimeZone::UTC).unwrap()
+            - parse_timestamp("2h", &TimeZone::UTC).unwrap();
         assert!((hour - 3600.0).abs() < 1.0, "{hour}");
-        assert_eq!(parse_timestamp("soon", 0), None);
+        assert_eq!(parse_timestamp("soon", &TimeZone::UTC), None);
     }
 
     #[test]
     fn filter_matching() {
         let of = |json: Json| {
-            Filters::parse("x", Value::from_json(&json).as_map(), &["until", "label", "label!"], 0)
-                .map_err(|_| ())
+            Filters::parse(
+                "x",
+                Value::from_json(&json).as_map(),
+                &["until", "label", "label!"],
+                &TimeZone::UTC,
+            )
+            .map_err(|_| ())
         };
         let old = json!(1_600_000_000);
         let filters =

@@ -106,7 +106,7 @@ impl Session<'_> {
             )
         };
         let (mut results, mut current) = (Vec::new(), QueryResult::default());
-        for table in parse_tables(&output.stdout_text()) {
+        for table in parse_tables(&output.stdout_text())? {
             if table.statement.trim() == ROW_COUNT_QUERY {
                 let count = table.first_value().and_then(|text| text.parse::<i64>().ok());
                 current.affected_rows.extend(count.filter(|count| *count >= 0));

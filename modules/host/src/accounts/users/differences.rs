@@ -1,7 +1,6 @@
 //! Compares a user with the desired state, and selects the tool that changes each attribute.
 
 use super::*;
-use crate::processes::environment::civil_from_days;
 
 /// The program that changes an attribute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -245,6 +244,7 @@ pub(super) fn expiry_in_days(seconds: f64) -> Option<i64> {
 
 /// Formats a number of days since 1970 as a date such as `2026-11-21`.
 pub(super) fn format_date(days: i64) -> String {
-    let (year, month, day) = civil_from_days(days);
-    format!("{year:04}-{month:02}-{day:02}")
+    let time = jiff::Timestamp::from_second(days.saturating_mul(86_400));
+    // `useradd` also accepts the number of days.
+    time.map_or_else(|_| days.to_string(), |time| time.strftime("%F").to_string())
 }

@@ -26,14 +26,14 @@ impl Host {
         let ignore_file = directory.join(".dockerignore");
         // Without the rules, the files that they exclude would end up in the image.
         let text = match fs::read(&ignore_file) {
-            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Ok(bytes) => formats::text::decode_lossy(&bytes),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
             Err(error) => {
                 let message = format!("cannot read {}: {error}", ignore_file.display());
                 return Err(Failure::new(message).into());
             }
         };
-        let rules = parse_ignore_rules(text.trim_start_matches('\u{feff}'));
+        let rules = parse_ignore_rules(&text);
         let mut archive = tar::Builder::new(Vec::new());
         archive.follow_symlinks(false);
         add_directory(directory, "", &rules, dockerfile, &mut archive)

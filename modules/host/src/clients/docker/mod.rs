@@ -52,7 +52,7 @@ pub struct DockerRequest {
     /// The path and query, such as `/containers/json?all=1`.
     pub path: String,
     /// The request body and its media type.
-    pub body: Option<(Vec<u8>, &'static str)>,
+    pub body: Option<(crate::large_content::LargeContent, &'static str)>,
     /// Additional request headers.
     pub headers: Vec<(&'static str, String)>,
     /// Overrides the engine's timeout for this request. Zero means no timeout.
@@ -70,7 +70,7 @@ impl DockerRequest {
     /// Creates a `POST` request with a JSON body.
     pub fn post(path: impl Into<String>, body: &Json) -> DockerRequest {
         DockerRequest {
-            body: Some((body.to_string().into_bytes(), "application/json")),
+            body: Some((body.to_string().into(), "application/json")),
             ..DockerRequest::new("POST", path)
         }
     }
@@ -263,7 +263,7 @@ fn exchange(
     } else {
         "Connection: close\r\n"
     };
-    let empty = (Vec::new(), "application/json");
+    let empty = (Vec::new().into(), "application/json");
     let body = request.body.as_ref().or((request.method == "POST").then_some(&empty));
     for (name, value) in &request.headers {
         head += &format!("{name}: {value}\r\n");

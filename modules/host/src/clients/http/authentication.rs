@@ -3,7 +3,6 @@
 use base64::Engine;
 use data_encoding::HEXLOWER;
 use formats::digest;
-use std::io::Read;
 
 /// Returns the `Authorization` value for Basic authentication.
 pub(super) fn basic_authorization(user: &str, password: &str) -> String {
@@ -27,8 +26,9 @@ pub(super) fn answer_challenge(
         };
         challenges.iter().filter(has_scheme).map(move |challenge| &challenge[scheme.len()..])
     };
+    let nonce = HEXLOWER.encode(&formats::random::bytes::<16>().ok()?);
     let digest_header = challenges_for("Digest ").find_map(|parameters| {
-        digest_authorization(&parse_challenge(parameters), login, method, target, &nonce())
+        digest_authorization(&parse_challenge(parameters), login, method, target, &nonce)
     });
     digest_header
         .or_else(|| challenges_for("Basic").next().map(|_| basic_authorization(login.0, login.1)))
@@ -103,14 +103,6 @@ fn digest_authorization(
         line += &format!(", qop=auth, nc=00000001, cnonce=\"{cnonce}\"");
     }
     Some(line)
-}
-
-/// Returns 16 random bytes in hex, as the client nonce.
-fn nonce() -> String {
-    let mut bytes = [0; 16];
-    // Without randomness, the digest only loses its protection against chosen challenges.
-    let _ = std::fs::File::open("/dev/urandom").and_then(|mut file| file.read_exact(&mut bytes));
-    HEXLOWER.encode(&bytes)
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
-//! Request settings from the environment: proxies and `.netrc` credentials.
+//! Request settings from the environment: proxies.
 
 use super::Request;
-use std::path::{Path, PathBuf};
 use ureq::http::Uri;
 
 /// Returns an environment variable from the request, else from this process. An empty value gives
@@ -69,63 +68,9 @@ pub fn matches_no_proxy(list: &str, host: &str, port: u16) -> bool {
     list.split(',').map(str::trim).filter(|entry| !entry.is_empty()).any(matches_entry)
 }
 
-/// Returns the credentials for the URL's host from the file that `NETRC` names, or else `~/.netrc`.
-pub(super) fn netrc_credentials(request: &Request) -> Option<(String, String)> {
-    if !request.use_netrc {
-        return None;
-    }
-    let path = env_var(request, "NETRC").map(PathBuf::from);
-    let path =
-        path.or_else(|| env_var(request, "HOME").map(|home| Path::new(&home).join(".netrc")))?;
-    let text = std::fs::read_to_string(path).ok()?;
-    let uri = super::parse_url(&request.url).ok()?;
-    find_netrc_credentials(&text, uri.host()?)
-}
-
-/// Returns the credentials of the host's `machine` entry, or else those of the `default` entry.
-fn find_netrc_credentials(text: &str, host: &str) -> Option<(String, String)> {
-    let mut words = text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with('#'))
-        .flat_map(str::split_whitespace);
-    let (mut is_matching_entry, mut user, mut password): (bool, Option<String>, Option<String>) =
-        (false, None, None);
-    while let Some(word) = words.next() {
-        match word {
-            "machine" | "default" => {
-                if is_matching_entry && password.is_some() {
-                    break;
-                }
-                is_matching_entry = word == "default" || words.next() == Some(host);
-                (user, password) = (None, None);
-            }
-            "login" if is_matching_entry => user = words.next().map(str::to_owned),
-            "password" if is_matching_entry => password = words.next().map(str::to_owned),
-            // An FTP macro, which runs to the next empty line. No credentials are expected after
-            // it.
-            "macdef" => break,
-            _ => {}
-        }
-    }
-    is_matching_entry.then_some((user.unwrap_or_default(), password?))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn netrc_logins() {
-        let text = "# mine\nmachine a.example login ann password x\nmachine b.example\n  login bob\n  account q\n  password y\ndefault login any password z\n";
-        let login = |host: &str| {
-            find_netrc_credentials(text, host).map(|(user, password)| format!("{user}:{password}"))
-        };
-        assert_eq!(login("a.example").as_deref(), Some("ann:x"));
-        assert_eq!(login("b.example").as_deref(), Some("bob:y"));
-        assert_eq!(login("c.example").as_deref(), Some("any:z"));
-        assert_eq!(find_netrc_credentials("machine a login b\n", "a"), None);
-        assert_eq!(find_netrc_credentials("", "a"), None);
-    }
 
     #[test]
     fn proxies_of_the_task_come_first() {

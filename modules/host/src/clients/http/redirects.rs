@@ -1,6 +1,6 @@
 //! Follows HTTP redirects, and decides which headers are forwarded.
 
-use super::{RedirectPolicy, Request};
+use super::{RedirectPolicy, Request, join_url, may_forward_credentials};
 
 /// The maximum number of redirects to follow.
 pub(super) const MAX_REDIRECTS: u32 = 10;
@@ -50,74 +50,9 @@ fn drop_headers(request: &mut Request, unwanted: impl Fn(&str) -> bool) {
     request.headers.retain(|(name, _)| !unwanted(&name.to_ascii_lowercase()));
 }
 
-/// Returns true if credentials for the first URL may be sent to the second: it has the same host
-/// and port, and either the same scheme or HTTPS.
-pub fn may_forward_credentials(first: &str, second: &str) -> bool {
-    let parts = |url: &str| {
-        let (scheme, rest) = url.split_once("://").unwrap_or_default();
-        (
-            scheme.to_ascii_lowercase(),
-            rest.split(['/', '?', '#']).next().unwrap_or_default().to_ascii_lowercase(),
-        )
-    };
-    let ((scheme, host), (to_scheme, to_host)) = (parts(first), parts(second));
-    host == to_host && (scheme == to_scheme || to_scheme == "https")
-}
-
-/// Resolves a possibly relative reference against a base URL (RFC 3986, 5.2).
-pub fn join_url(base: &str, reference: &str) -> String {
-    let (scheme, rest) = base.split_once("://").unwrap_or(("http", base));
-    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-    let path = path.split(['?', '#']).next().unwrap_or_default();
-    if reference.split(['/', '?', '#']).next().is_some_and(|first| first.contains(':')) {
-        return reference.to_string();
-    }
-    if reference.starts_with("//") {
-        return format!("{scheme}:{reference}");
-    }
-    let end = reference.find(['?', '#']).unwrap_or(reference.len());
-    let (reference_path, query_and_fragment) = reference.split_at(end);
-    let merged_path = match reference_path {
-        "" => path.to_string(),
-        reference_path if reference_path.starts_with('/') => reference_path.to_string(),
-        reference_path => {
-            format!("{}/{reference_path}", path.rsplit_once('/').map_or("", |(dir, _)| dir))
-        }
-    };
-    let mut parts: Vec<&str> = Vec::new();
-    for part in merged_path.split('/').skip(1) {
-        match part {
-            "." => {}
-            ".." => drop(parts.pop()),
-            part => parts.push(part),
-        }
-    }
-    let needs_trailing_slash =
-        matches!(merged_path.rsplit('/').next(), Some("." | "..")) && !parts.is_empty();
-    format!(
-        "{scheme}://{authority}/{}{}{query_and_fragment}",
-        parts.join("/"),
-        if needs_trailing_slash { "/" } else { "" }
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn relative_references_are_resolved() {
-        for (reference, expected) in [
-            ("/x/1", "https://h:1/x/1"),
-            ("y", "https://h:1/a/y"),
-            ("../y?q=1", "https://h:1/y?q=1"),
-            ("?q", "https://h:1/a/b?q"),
-            ("//other/z", "https://other/z"),
-            ("http://else/", "http://else/"),
-        ] {
-            assert_eq!(join_url("https://h:1/a/b?c#d", reference), expected, "{reference}");
-        }
-    }
 
     #[test]
     fn requests_are_adjusted_on_redirect() {

@@ -3,16 +3,6 @@
 use super::*;
 
 #[test]
-fn passwords_are_removed_from_urls() {
-    assert_eq!(without_credentials("http://me:p%40ss@host:1/x@y"), "http://host:1/x@y");
-    assert_eq!(without_credentials("http://host/x"), "http://host/x");
-    assert_eq!(url_origin("https://me:p@host:6443/api?x=//"), "https://host:6443");
-    assert_eq!(url_origin("http://host"), "http://host");
-    assert_eq!(url_credentials("http://me:p%40ss@host/"), Some(("me".into(), "p@ss".into())));
-    assert_eq!(url_credentials("http://host/a:b@c"), None);
-}
-
-#[test]
 fn certificate_errors_use_openssl_wording() {
     use rustls::CertificateError::{NotValidForNameContext, UnknownIssuer};
     let message = |problem| {
@@ -27,13 +17,6 @@ fn certificate_errors_use_openssl_wording() {
         message(UnknownIssuer),
         "certificate verify failed: unable to get local issuer certificate"
     );
-}
-
-#[test]
-fn a_query_may_contain_json() {
-    let uri = parse_url(r#"http://a/b?q={"n":[">1","%20"]}"#).unwrap();
-    assert_eq!(uri.query(), Some("q={%22n%22:[%22%3E1%22,%22%20%22]}"));
-    assert!(parse_url("http://a/?q=\r\nHost: b").is_err());
 }
 
 /// Starts a server that sends `answers` in order. Returns its URL and a thread that yields each

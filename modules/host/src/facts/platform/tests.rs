@@ -116,12 +116,16 @@ fn capability_names() {
 
 #[test]
 fn clock() {
-    let map = Value::from(date_time_fact(Duration::new(1_709_210_096, 5000), -90, "X"));
+    let zone = jiff::tz::TimeZone::posix("XST1:30XDT,M3.2.0,M11.1.0").unwrap();
+    let now = jiff::Timestamp::new(1_709_210_096, 5000).unwrap().to_zoned_datetime(zone);
+    let map = Value::from(date_time_fact(&now));
     for (name, value) in [
         ("date", "2024-02-29"),
         ("time", "11:04:56"),
         ("weekday", "Thursday"),
         ("weeknumber", "09"),
+        ("tz", "XST"),
+        ("tz_dst", "XDT"),
         ("tz_offset", "-0130"),
         ("iso8601", "2024-02-29T12:34:56Z"),
         ("iso8601_basic", "20240229T110456000005"),

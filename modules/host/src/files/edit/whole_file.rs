@@ -8,7 +8,7 @@ use formats::digest;
 use protocol::change::{Action, Field};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 const ATTRIBUTES_CHANGED_MESSAGE: &str = "ownership, perms or SE linux context changed";
 
@@ -171,32 +171,5 @@ impl Host {
             return self.files().backup(path).map(Some);
         }
         Ok(None)
-    }
-}
-
-/// Normalises a path lexically, removing `.` and `..` without resolving symlinks.
-pub fn normalise_path(path: &Path) -> PathBuf {
-    let mut out = PathBuf::new();
-    for part in path.components() {
-        match part {
-            Component::CurDir => {}
-            Component::ParentDir => {
-                out.pop();
-            }
-            part => out.push(part),
-        }
-    }
-    out
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn normal_paths() {
-        for (path, expected) in [("/a/../b/./c", "/b/c"), ("/..", "/"), ("/a/b/", "/a/b")] {
-            assert_eq!(normalise_path(Path::new(path)), Path::new(expected));
-        }
     }
 }

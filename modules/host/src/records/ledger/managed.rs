@@ -4,14 +4,14 @@ use super::encoding::size_and_mtime;
 use super::model::{Ledger, RunOutcome, TaskRecord, TaskStatus};
 use super::tracker::{Finding, TrackedTask};
 use super::{journal, storage, undo};
-use crate::{CivilTime, Host};
+use crate::Host;
 use indexmap::IndexSet;
 use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
 use protocol::outcome::ModuleError;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 impl Host {
     fn earlier_findings(&self) -> &[Finding] {
@@ -39,8 +39,7 @@ impl Host {
         time: f64,
     ) -> Result<bool, ModuleError> {
         let ledger = storage::read().map_err(ModuleError::failed)?;
-        let time = CivilTime::from_unix_time(Duration::from_secs_f64(time.max(0.0)), 0);
-        let time = time.format_timestamp().replace(' ', "T");
+        let time = jiff::Timestamp::from_second(time as i64).unwrap_or_default().to_string();
         let changing: Vec<&String> =
             tasks_claiming(&ledger, path).map(|task| &task.last_changing_run).collect();
         let mut runs = ledger.runs.iter().filter(|past| changing.contains(&&past.run.id));

@@ -4,7 +4,7 @@
 use indexmap::IndexSet;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::Hash;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 /// The paths to look for, each with a value that identifies it.
 pub(super) struct PathScanner<T> {
@@ -33,15 +33,7 @@ fn is_comment(line: &str) -> bool {
 
 /// Joins two paths, and removes `.` and `..` without consulting the file system.
 fn join(base: &Path, path: &str) -> PathBuf {
-    let mut joined = PathBuf::new();
-    for component in base.join(path).components() {
-        if component == Component::ParentDir {
-            joined.pop();
-        } else {
-            joined.push(component);
-        }
-    }
-    joined
+    formats::paths::normalize(&base.join(path))
 }
 
 impl<T: Copy + Eq + Hash> PathScanner<T> {

@@ -5,12 +5,11 @@ use super::model::{Deployment, Ledger, Origin, TaskRecord, TaskStatus};
 use super::source::may_be_same_inventory;
 use super::storage;
 use super::tracker::{Declaration, TrackedTask};
+use crate::Host;
 use crate::firewall::{Claimant, OpenPorts, PortClaim};
 use crate::state_files::store::{LAST_ROLLBACK_FILE, state_file_path};
-use crate::{CivilTime, Host};
 use protocol::kind::Kind;
 use protocol::model::resource::ResourceId;
-use std::time::UNIX_EPOCH;
 
 /// A rule that a recorded task declares, or has removed.
 struct RecordedRule<'a> {
@@ -224,9 +223,8 @@ impl<'a> ClaimSearch<'a> {
         let is_rolled_back = || {
             let began = self.ledger.find_run(&task.last_changing_run)?.began.get(..19)?;
             let marker = std::fs::metadata(state_file_path(LAST_ROLLBACK_FILE)?).ok()?;
-            let rolled_back = marker.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
-            let rolled_back = CivilTime::from_unix_time(rolled_back, 0).format_timestamp();
-            Some(rolled_back.replace(' ', "T").as_str() >= began)
+            let rolled_back = jiff::Timestamp::try_from(marker.modified().ok()?).ok()?;
+            Some(rolled_back.to_string().as_str() >= began)
         };
         task.status != TaskStatus::Declared || is_undone || is_rolled_back() == Some(true)
     }

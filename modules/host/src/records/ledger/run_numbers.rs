@@ -3,7 +3,6 @@
 //! Users cannot share a counter, because each has a private record. A number is therefore the host's
 //! time in microseconds, raised above the record's previous number if the clock was set back.
 
-use formats::calendar::days_from_civil;
 use std::time::SystemTime;
 
 pub(super) fn microseconds(time: SystemTime) -> u64 {
@@ -24,11 +23,10 @@ pub(super) fn next(numbers: impl Iterator<Item = u64>) -> u64 {
 /// which is its ID or its start time. Returns 0 if there is no such time.
 pub fn number_from_time(text: &str) -> u64 {
     let digits: String = text.chars().filter(char::is_ascii_digit).collect();
-    let field = |start: usize, end: usize| digits.get(start..end)?.parse::<i64>().ok();
     let seconds = || {
-        let days = days_from_civil(field(0, 4)?, field(4, 6)?, field(6, 8)?);
-        let seconds = ((days * 24 + field(8, 10)?) * 60 + field(10, 12)?) * 60 + field(12, 14)?;
-        u64::try_from(seconds).ok()
+        let time =
+            jiff::Timestamp::strptime("%Y%m%d%H%M%S%z", [digits.get(..14)?, "+0000"].concat());
+        u64::try_from(time.ok()?.as_second()).ok()
     };
     seconds().map_or(0, |seconds| seconds * 1_000_000)
 }

@@ -2,8 +2,8 @@
 //! host, so that a handler or an undo that restarts the unit waits for it too.
 
 use super::{Scope, Unit};
-use crate::clients::http::{Request, send_request};
-use crate::notes::{read_note, write_note};
+use crate::clients::http::Request;
+use crate::notes::{read_all_notes, read_note, write_note};
 use crate::{Command, Host};
 use formats::digest::content_hash;
 use protocol::change::{Action, Change};
@@ -138,7 +138,7 @@ impl Readiness {
                     .any(|it| TcpStream::connect_timeout(it, PROBE_TIMEOUT).is_ok());
                 is_open.then_some(()).ok_or_else(|| format!("nothing listens on {host}:{port}"))
             }
-            Probe::Url(url, pattern) => check_url(url, pattern.as_deref()),
+            Probe::Url(url, pattern) => check_url(host, url, pattern.as_deref()),
             Probe::Command(command, pattern) => {
                 check_command(host, unit, command, pattern.as_deref())
             }
@@ -324,6 +324,13 @@ impl Readiness {
         current.or(note.last())?.1.clone()
     }
 
+    /// Returns true if the check of any unit is a request, which needs the HTTP client.
+    pub fn any_has_url() -> bool {
+        let notes = read_all_notes().filter_map(|text| serde_json::from_str::<Note>(&text).ok());
+        let mut checks = notes.flatten().filter_map(|(_, check)| check);
+        checks.any(|check| matches!(check.probe, Probe::Url(..)))
+    }
+
     /// Returns the change by which a drift check reports a unit that fails its check.
     pub fn drift(name: &str) -> Change {
         Change::new(Action::Update, Kind::Unit, name).field("state", NOT_READY, "ready")
@@ -353,16 +360,19 @@ fn read(host: &mut Host, scope: Scope, name: &str) -> Note {
     text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default()
 }
 
-fn check_url(url: &str, pattern: Option<&str>) -> Result<(), String> {
+fn check_url(host: &Host, url: &str, pattern: Option<&str>) -> Result<(), String> {
     let shown = crate::clients::http::without_credentials(url);
     let request = Request {
         timeout: PROBE_TIMEOUT,
         idle_timeout: PROBE_TIMEOUT,
         use_proxy: false,
+        // A service's own certificate rarely names the loopback address.
+        trusts_loopback: true,
         limit: MAX_ANSWER_BYTES,
         ..Request::get(url)
     };
-    let response = send_request(&request).map_err(|error| format!("{shown}: {error}"))?;
+    let response =
+        (host.http_client.send)(&request).map_err(|error| format!("{shown}: {error}"))?;
     if let Some(status) = response.status.filter(|status| !(200..300).contains(status)) {
         return Err(format!("{shown} answers with status {status}"));
     }

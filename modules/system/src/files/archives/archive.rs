@@ -1,15 +1,15 @@
 //! Parses tar archives, plain or compressed, and zip archives into lists of members.
 
 pub mod create;
-mod filter;
 #[cfg(test)]
 mod names;
 mod pack;
 mod pax;
 mod remove;
 
-// Keeps the import path from release 0.1.0, which external programs may use.
+use formats::compression::{Compression, too_large};
 use host::Host;
+use host::files::FileKind;
 use host::files::content::large_content::{LargeContent, LargeContentWriter};
 use protocol::outcome::ModuleError;
 use std::collections::BTreeMap;
@@ -68,6 +68,8 @@ pub enum Kind {
     Link(PathBuf),
     /// A hard link to this member.
     Hard(PathBuf),
+    /// A named pipe, or a device with these major and minor numbers.
+    Special(FileKind, [u32; 2]),
 }
 
 /// The result of unpacking some data.
@@ -102,33 +104,28 @@ pub(super) fn unpack_with_names(
     stored_names: &mut Vec<PathBuf>,
 ) -> Result<Unpacked, ModuleError> {
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"PK\x05\x06") {
-        return Ok(Unpacked::Archive(Archive {
-            handler: "ZipArchive",
-            members: parse_zip(bytes, archive_name, stored_names)?,
-        }));
+        return parse_zip(bytes, archive_name, stored_names).map(Unpacked::Archive);
     }
-    let damaged =
-        |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
-    let (handler, decompressed) = match &*bytes {
-        [0x1f, 0x8b, ..] => (
-            "TgzArchive",
-            read_limited(flate2::read::MultiGzDecoder::new(&*bytes)).map_err(damaged)?,
-        ),
-        [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => (
-            "TarXzArchive",
-            read_limited(liblzma::read::XzDecoder::new_multi_decoder(&*bytes)).map_err(damaged)?,
-        ),
-        [0x28, 0xb5, 0x2f, 0xfd, ..] => (
-            "TarZstdArchive",
-            zstd::stream::read::Decoder::new(&*bytes).and_then(read_limited).map_err(damaged)?,
-        ),
-        data => match filter::program_for(data).filter(|_| !is_tar(data)) {
-            Some(program) => {
-                let handler = if program == "bzip2" { "TarBzipArchive" } else { "TarArchive" };
-                (handler, filter::run(host, [program, "-dc"], data)?)
-            }
-            None => ("TarArchive", bytes),
-        },
+    let compression = Compression::of(&bytes).filter(|_| !is_tar(&bytes));
+    let decompressed = match (compression, &*bytes) {
+        (Some(compression), data) => {
+            let mut out = LargeContentWriter::default();
+            compression.decompress(data, &mut out, MAX_UNPACKED_BYTES).and_then(|()| out.finish())
+        }
+        // These old formats have no maintained decoder in Rust.
+        (None, [0x89, b'L', b'Z', b'O', 0, ..]) => {
+            read_limited(host.filter(["lzop", "-dc"], &bytes)?)
+        }
+        (None, [0x1f, 0x9d, ..]) => read_limited(host.filter(["gzip", "-dc"], &bytes)?),
+        _ => Ok(bytes),
+    };
+    let decompressed = decompressed.map_err(|error| read_error(archive_name, error))?;
+    let handler = match compression {
+        Some(Compression::Gzip) => "TgzArchive",
+        Some(Compression::Bzip2) => "TarBzipArchive",
+        Some(Compression::Xz) => "TarXzArchive",
+        Some(Compression::Zstd) => "TarZstdArchive",
+        _ => "TarArchive",
     };
     if is_tar(&decompressed) {
         return Ok(Unpacked::Archive(Archive {
@@ -141,32 +138,19 @@ pub(super) fn unpack_with_names(
 
 /// Reads a stream to its end. Fails if it is longer than `MAX_UNPACKED_BYTES`.
 fn read_limited(reader: impl Read) -> std::io::Result<LargeContent> {
-    LargeContent::read(LimitedReader::new(reader, MAX_UNPACKED_BYTES))
+    let content = LargeContent::read(reader.take(MAX_UNPACKED_BYTES + 1))?;
+    check_size(content.len() as u64).map(|()| content)
 }
 
-/// A reader that fails if its stream exceeds a limit, whereas `Read::take` would truncate it.
-struct LimitedReader<R> {
-    reader: R,
-    max_bytes: u64,
-    bytes_read: u64,
+fn check_size(bytes: u64) -> std::io::Result<()> {
+    if bytes > MAX_UNPACKED_BYTES { Err(too_large(MAX_UNPACKED_BYTES)) } else { Ok(()) }
 }
 
-impl<R> LimitedReader<R> {
-    fn new(reader: R, max_bytes: u64) -> Self {
-        Self { reader, max_bytes, bytes_read: 0 }
-    }
-}
-
-impl<R: Read> Read for LimitedReader<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
-        let length = self.reader.read(buffer)?;
-        self.bytes_read += length as u64;
-        if self.bytes_read > self.max_bytes {
-            let message = format!("unpacked data exceeds the limit of {} bytes", self.max_bytes);
-            return Err(std::io::Error::other(message));
-        }
-        Ok(length)
-    }
+fn read_error(archive_name: &str, error: std::io::Error) -> ModuleError {
+    use std::io::ErrorKind::{FileTooLarge, StorageFull};
+    let is_sound = matches!(error.kind(), FileTooLarge | StorageFull);
+    let problem = if is_sound { "cannot be unpacked" } else { "is damaged" };
+    ModuleError::failed(format!("{archive_name} {problem}: {error}"))
 }
 
 /// Returns true for a tar archive, detected by its magic string or, in the oldest format, by its
@@ -204,15 +188,13 @@ pub(super) fn safe_relative_path(path: &Path, archive_name: &str) -> Result<Path
     Ok(out)
 }
 
-/// Parses an uncompressed tar archive into its members, skipping devices and FIFOs and refusing
-/// path traversal.
+/// Parses an uncompressed tar archive into its members, refusing path traversal.
 fn parse_tar(
     bytes: &LargeContent,
     archive_name: &str,
     stored_names: &mut Vec<PathBuf>,
 ) -> Result<Vec<Member>, ModuleError> {
-    let damaged =
-        |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
+    let damaged = |error| read_error(archive_name, error);
     let mut members = Vec::new();
     for entry in tar::Archive::new(Cursor::new(&**bytes)).entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
@@ -239,7 +221,18 @@ fn parse_tar(
         let mode = header.mode().map_err(damaged)? & 0o7777;
         let modified =
             overrides.modified.or_else(|| header.mtime().ok().map(|seconds| seconds as f64));
+        let device = || {
+            let numbers = [header.device_major().ok()??, header.device_minor().ok()??];
+            Some(numbers)
+        };
         let kind = match header.entry_type() {
+            tar::EntryType::Fifo => Kind::Special(FileKind::Fifo, [0, 0]),
+            tar::EntryType::Char => {
+                Kind::Special(FileKind::CharDevice, device().unwrap_or_default())
+            }
+            tar::EntryType::Block => {
+                Kind::Special(FileKind::BlockDevice, device().unwrap_or_default())
+            }
             tar::EntryType::Directory => Kind::Directory,
             tar::EntryType::Symlink => Kind::Link(target),
             tar::EntryType::Link => Kind::Hard(safe_relative_path(&target, archive_name)?),
@@ -250,22 +243,18 @@ fn parse_tar(
                     start..end.ok_or_else(|| damaged(std::io::ErrorKind::UnexpectedEof.into()))?,
                 );
                 Kind::File(match overrides.sparse_size {
-                    Some(size) => pax::expand_sparse(&stored, size).map_err(damaged)?,
+                    Some(size) => {
+                        pax::expand_sparse(&stored, size, overrides.sparse_map).map_err(damaged)?
+                    }
                     None => stored,
                 })
             }
             // A sparse file's holes take no space in the archive, but take time to read.
-            tar::EntryType::GNUSparse if entry.size() > MAX_UNPACKED_BYTES => {
-                return Err(ModuleError::failed(format!(
-                    "{archive_name} is damaged: {} claims to have {} bytes",
-                    path.display(),
-                    entry.size()
-                )));
-            }
             tar::EntryType::GNUSparse => {
+                check_size(entry.size()).map_err(damaged)?;
                 Kind::File(LargeContent::read_sparse(&mut entry).map_err(damaged)?)
             }
-            // Devices and FIFOs are never extracted.
+            // Volume labels and global headers are no files.
             _ => continue,
         };
         stored_names.push(stored_name);
@@ -274,41 +263,43 @@ fn parse_tar(
     check_symlinks(members, archive_name)
 }
 
+/// Returns true for a zip archive with other data before it, such as a script that extracts it.
+pub(super) fn ends_in_zip(bytes: &[u8]) -> bool {
+    zip::ZipArchive::new(Cursor::new(bytes)).is_ok()
+}
+
 /// Extracts the members of a zip archive, refusing path traversal.
-fn parse_zip(
+pub(super) fn parse_zip(
     bytes: LargeContent,
     archive_name: &str,
     stored_names: &mut Vec<PathBuf>,
-) -> Result<Vec<Member>, ModuleError> {
+) -> Result<Archive, ModuleError> {
     let damaged = |e: zip::result::ZipError| {
         ModuleError::failed(format!("{archive_name} cannot be unpacked: {e}"))
     };
-    let mut archive = zip::ZipArchive::new(Cursor::new(bytes.clone())).map_err(damaged)?;
+    let mut archive = zip::ZipArchive::new(Cursor::new(&*bytes)).map_err(damaged)?;
     // All files share one buffer; `parts` has each member's byte range in it.
     let (mut file_contents, mut parts, mut members) =
         (LargeContentWriter::default(), Vec::new(), Vec::new());
     for index in 0..archive.len() {
-        let mut file = archive.by_index(index).map_err(damaged)?;
+        let file = archive.by_index(index).map_err(damaged)?;
         let stored_name = zip_member_name(&file, &bytes).map_err(damaged)?;
         let path = safe_relative_path(&stored_name, archive_name)?;
         stored_names.push(stored_name);
         let mode = file.unix_mode().filter(|mode| mode & 0o777 != 0).map(|mode| mode & 0o7777);
         let (is_dir, is_symlink, start) =
             (file.is_dir(), file.is_symlink(), file_contents.length());
-        let damaged_error =
-            |e: std::io::Error| ModuleError::failed(format!("{archive_name} is damaged: {e}"));
+        let damaged_error = |error| read_error(archive_name, error);
         let kind = match (is_dir, is_symlink) {
             (true, _) => Kind::Directory,
+            // The kernel refuses a target of this length, so none is truncated unnoticed.
             (false, true) => Kind::Link(PathBuf::from(
-                std::io::read_to_string(LimitedReader::new(&mut file, MAX_LINK_TARGET_BYTES))
-                    .map_err(damaged_error)?,
+                std::io::read_to_string(file.take(MAX_LINK_TARGET_BYTES)).map_err(damaged_error)?,
             )),
             (false, false) => {
-                std::io::copy(
-                    &mut LimitedReader::new(&mut file, MAX_UNPACKED_BYTES),
-                    &mut file_contents,
-                )
-                .map_err(damaged_error)?;
+                std::io::copy(&mut file.take(MAX_UNPACKED_BYTES + 1), &mut file_contents)
+                    .and_then(check_size)
+                    .map_err(damaged_error)?;
                 Kind::File(LargeContent::default())
             }
         };
@@ -324,7 +315,7 @@ fn parse_zip(
             *content = file_contents.slice(part);
         }
     }
-    check_symlinks(members, archive_name)
+    Ok(Archive { handler: "ZipArchive", members: check_symlinks(members, archive_name)? })
 }
 
 /// Returns a member's name: the raw bytes if it was packed on Unix or is valid UTF-8, otherwise the
@@ -440,12 +431,5 @@ mod tests {
             after_link("h", Kind::Hard("l".into())).unwrap()[1].kind,
             Kind::Link("/etc".into())
         );
-    }
-
-    #[test]
-    fn data_over_the_limit_is_refused() {
-        let read = |limit| std::io::read_to_string(LimitedReader::new(Cursor::new("four"), limit));
-        assert_eq!(read(4).unwrap(), "four");
-        assert_eq!(read(3).unwrap_err().to_string(), "unpacked data exceeds the limit of 3 bytes");
     }
 }

@@ -4,9 +4,12 @@ mod name_pattern;
 mod options;
 mod ownership;
 mod selection;
+mod special_files;
 mod transform;
 
-use crate::files::archives::archive::{Kind, Member, Unpacked, unpack_with_names};
+use crate::files::archives::archive::{
+    Kind, Member, Unpacked, ends_in_zip, parse_zip, unpack_with_names,
+};
 use host::Host;
 use host::clients::http::{Request, without_credentials};
 use host::files::content::large_content::LargeContent;
@@ -78,7 +81,7 @@ contract::module! {
     ],
     resources: |task| task.resources(Kind::Directory, "{dest}").updated(),
     doc: "Extracts a tar or zip archive into a directory. Only files that differ are written, and sparse files stay sparse. \
-          gzip, xz and zstd are built in. For bzip2, lz4, lzip and lzop, the host needs that program.\n\n\
+          The usual compressions are built in. The host needs `lzop` for that format, and `gzip` for `.Z`.\n\n\
           For root, a member gets its owner and group from the archive if the host has accounts with those names, \
           and an existing directory keeps its own. To use the archive's IDs as tar does, add `--same-owner` or \
           `--numeric-owner` to `extra_opts`.",
@@ -116,12 +119,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .into());
     }
     let mut stored_names = Vec::new();
-    let Unpacked::Archive(archive) =
-        unpack_with_names(bytes, &archive_name, host, &mut stored_names)?
-    else {
-        return Err(Failure::new(format!("{archive_name} is not an archive"))
-            .hint("the supported formats are zip and tar (plain, gzip, xz, zstd, bzip2, lz4, lzip or lzop)")
-            .into());
+    let archive = match unpack_with_names(bytes, &archive_name, host, &mut stored_names)? {
+        Unpacked::Archive(archive) => archive,
+        Unpacked::File(bytes) if ends_in_zip(&bytes) => {
+            parse_zip(bytes, &archive_name, &mut stored_names)?
+        }
+        Unpacked::File(_) => {
+            let hint = "the supported formats are zip and tar (plain, gzip, xz, zstd, bzip2, lz4, lzip, lzma or lzop)";
+            return Err(Failure::new(format!("{archive_name} is not an archive"))
+                .hint(hint)
+                .into());
+        }
     };
     let is_zip = archive.handler == "ZipArchive";
     let options = Options::parse(&args.extra_opts, is_zip, &archive_name)?;
@@ -302,21 +310,20 @@ fn extract_member(
             .map(|mode| mode.apply(archive_mode, member.kind == Kind::Directory, 0o022));
         desired.mode = Some(Mode::Bits(bits.unwrap_or(archive_mode)));
     }
-    desired.entry = Some(match member.kind {
-        Kind::Directory => Entry::Directory,
+    let mut special_file = None;
+    match member.kind {
+        Kind::Directory => desired.entry = Some(Entry::Directory),
         Kind::File(content) => {
             desired.times.1 = member.modified.filter(|_| !options.ignore_times);
-            Entry::File(Content::of(content))
+            desired.entry = Some(Entry::File(Content::of(content)));
         }
-        Kind::Link(target) => {
-            desired.mode = None;
-            Entry::Link(target)
-        }
+        Kind::Link(target) => (desired.entry, desired.mode) = (Some(Entry::Link(target)), None),
         Kind::Hard(target) => {
-            desired = DesiredPath::default();
-            Entry::Hard(args.dest.join(target))
+            let entry = Some(Entry::Hard(args.dest.join(target)));
+            desired = DesiredPath { entry, ..DesiredPath::default() };
         }
-    });
+        Kind::Special(kind, numbers) => special_file = Some((kind, numbers)),
+    }
     // Many archives list files without their parent directories.
     if let Some(dir) = path.parent()
         && host.files().stat_followed(dir)?.is_none()
@@ -326,8 +333,10 @@ fn extract_member(
             &DesiredPath { entry: Some(Entry::Directory), mode: None, ..args.desired() },
         )?;
     }
-    host.files().converge(&path, &desired)?;
-    Ok(())
+    match special_file {
+        Some((kind, numbers)) => special_files::create(host, &path, kind, numbers, &desired),
+        None => host.files().converge(&path, &desired).map(drop),
+    }
 }
 
 #[cfg(test)]
@@ -362,7 +371,7 @@ mod tests {
     #[test]
     fn sparse_files_stay_sparse() {
         use std::os::unix::fs::MetadataExt;
-        for format in ["gnu", "pax"] {
+        for format in ["gnu", "pax", "pax --sparse-version=0.0", "pax --sparse-version=0.1"] {
             let mut harness = ModuleHarness::new();
             let script = "truncate -s 3M db; echo middle >>db; truncate -s 9M db; mkdir out; \
                           tar -S --format=$0 -cf db.tar db";
@@ -375,6 +384,26 @@ mod tests {
             assert!(harness.read("db") == harness.read("out/db"), "{format}");
             assert!(harness.path("out/db").metadata().unwrap().blocks() < 200, "{format}");
         }
+    }
+
+    #[test]
+    fn pipes_padding_and_leading_scripts_are_extracted() {
+        use std::os::unix::fs::FileTypeExt;
+        let mut harness = ModuleHarness::new();
+        let script = "mkdir out; mkfifo pipe; echo a >file; (tar -cz pipe; head -c 999 /dev/zero) >a; \
+                      python3 -m zipfile -c plain file; (echo '#!/bin/sh'; cat plain) >b";
+        let mut shell = std::process::Command::new("sh");
+        assert!(
+            shell.args(["-ec", script]).current_dir(harness.path("")).status().unwrap().success()
+        );
+        for src in ["/scratch/a", "/scratch/b"] {
+            harness.assert_converges(
+                &MODULE,
+                json!({"src": src, "dest": "/scratch/out", "remote_src": true}),
+            );
+        }
+        assert!(harness.path("out/pipe").metadata().unwrap().file_type().is_fifo());
+        assert_eq!(harness.read("out/file").as_deref(), Some("a\n"));
     }
 
     #[test]

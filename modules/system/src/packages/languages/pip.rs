@@ -14,7 +14,6 @@ use pending::Environment;
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
@@ -330,32 +329,12 @@ impl Spec {
     /// Returns true if `version` satisfies all the requirement's version specifiers.
     fn accepts(&self, version: &str) -> bool {
         self.specifiers.iter().all(|(operator, wanted)| {
-            // A local version label, as in `1.0+cpu`, is only compared if the specifier has one
-            // (PEP 440).
-            let is_local = wanted.contains('+') || operator == "===";
-            let version =
-                if is_local { version } else { version.split('+').next().unwrap_or(version) };
-            let order = compare_versions(version, wanted.trim_end_matches(".*"));
-            let matches_prefix = || {
-                format!("{version}.").starts_with(&format!("{}.", wanted.trim_end_matches(".*")))
-            };
-            match operator.as_str() {
-                "==" if wanted.ends_with(".*") => matches_prefix(),
-                "==" => order.is_eq(),
-                "===" => version == wanted,
-                "!=" if wanted.ends_with(".*") => !matches_prefix(),
-                "!=" => order.is_ne(),
-                ">=" => order.is_ge(),
-                "<=" => order.is_le(),
-                ">" => order.is_gt(),
-                "<" => order.is_lt(),
-                "~=" => {
-                    let release_prefix =
-                        wanted.rsplit_once('.').map_or(wanted.as_str(), |(f, _)| f);
-                    order.is_ge()
-                        && format!("{version}.").starts_with(&format!("{release_prefix}."))
-                }
-                _ => false,
+            let specifier = format!("{operator}{wanted}").parse::<pep440_rs::VersionSpecifier>();
+            match (specifier, version.parse()) {
+                (Ok(specifier), Ok(version)) if operator != "===" => specifier.contains(&version),
+                // Versions that predate PEP 440 have no order.
+                _ if operator == "!=" => version != wanted,
+                _ => operator.ends_with('=') && version == wanted,
             }
         })
     }
@@ -376,47 +355,6 @@ fn normalize_name(name: &str) -> String {
         .filter(|p| !p.is_empty())
         .collect::<Vec<_>>()
         .join("-")
-}
-
-/// Compares versions by their dotted numbers. A suffix makes a version older (`1.0rc1`), unless it
-/// is `post`.
-fn compare_versions(a: &str, b: &str) -> Ordering {
-    let split = |v: &str| {
-        let end = v.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(v.len());
-        let mut numbers: Vec<u64> =
-            v[..end].split('.').filter(|p| !p.is_empty()).map(|p| p.parse().unwrap_or(0)).collect();
-        while numbers.last() == Some(&0) {
-            numbers.pop();
-        }
-        (numbers, v[end..].trim_start_matches(['.', '-', '_']).to_lowercase())
-    };
-    let rank = |rest: &str| match rest {
-        "" => 3,
-        r if r.starts_with("post") || r.starts_with('+') => 4,
-        r if r.starts_with("dev") => 0,
-        r if r.starts_with('a') => 1,
-        _ => 2,
-    };
-    let ((release_a, suffix_a), (release_b, suffix_b)) = (split(a), split(b));
-    // Compare suffix numbers numerically: `rc10` is newer than `rc2`.
-    let split_suffix = |rest: &str| {
-        let (word, number) =
-            rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
-        (
-            word.to_owned(),
-            number
-                .split(|c: char| !c.is_ascii_digit())
-                .next()
-                .and_then(|digits| digits.parse::<u64>().ok()),
-        )
-    };
-    release_a.cmp(&release_b).then_with(|| {
-        (rank(&suffix_a), split_suffix(&suffix_a), &suffix_a).cmp(&(
-            rank(&suffix_b),
-            split_suffix(&suffix_b),
-            &suffix_b,
-        ))
-    })
 }
 
 /// Parses `name` into requirements; `version` is applied if there is just one.

@@ -69,8 +69,8 @@ fn read_first(paths: &[PathBuf], options: &Options<'_>) -> Result<Json> {
     let read_error = |why: String| {
         options.service_error(Failure::new(format!("cannot read {}", path.display())).note(why))
     };
-    let text = std::fs::read_to_string(path).map_err(|e| read_error(e.to_string()))?;
-    serde_yaml::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| read_error(e.to_string()))
+    let text = formats::text::read(path).map_err(|e| read_error(e.to_string()))?;
+    serde_yaml::from_str(&text).map_err(|e| read_error(e.to_string()))
 }
 
 /// Merges the JSON `overlay` into `base`. Objects are merged recursively, and other values except

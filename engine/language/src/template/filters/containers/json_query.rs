@@ -1,4 +1,7 @@
 //! The `json_query` filter: JMESPath (jmespath.org/specification.html).
+//!
+//! The `jmespath` crate would give other results than Ansible: it sorts the keys of dictionaries, and
+//! rejects the unquoted literals that Ansible's manual uses, as in ``[?name==`web`]``.
 
 mod functions;
 mod parser;
@@ -195,6 +198,7 @@ mod tests {
             ("a[*].b", "[1, 2]"),
             ("a[].b", "[1, 2]"),
             ("a[?b==`2`].c", "['y']"),
+            ("a[?c==`y`].{z: b, a: c}", "[{'z': 2, 'a': 'y'}]"),
             ("a[?b==`2`].c | [0]", "y"),
             ("a[?c=='x' && b > `0`].b", "[1]"),
             ("a[?contains(t, 'q')].c", "['x']"),

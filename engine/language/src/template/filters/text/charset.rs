@@ -2,45 +2,54 @@
 
 use crate::template::values::errors::template_error;
 use crate::template::values::unicode;
+use encoding_rs::{DecoderResult, EncoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use minijinja::Error;
 use protocol::byte_text;
 
-/// The supported encodings.
+/// An encoding. `encoding_rs` has all but the first two, and cannot write UTF-16.
+#[derive(Clone, Copy)]
 enum Charset {
-    Utf8 { has_bom: bool },
-    Utf16 { big_endian: bool, has_bom: bool },
-    Utf32 { big_endian: bool, has_bom: bool },
-    Latin1,
-    Windows1252,
-    Ascii,
+    /// Each byte up to this one is the character with that number: ASCII, or the true Latin-1.
+    Bytes(u8),
+    Utf32 {
+        is_big_endian: bool,
+    },
+    Standard(&'static Encoding),
 }
 
-/// The code points of bytes 0x80 to 0x9f in Windows-1252 (encoding.spec.whatwg.org). Zero means
-/// undefined.
-const WINDOWS_1252: [u16; 32] = [
-    0x20ac, 0, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160, 0x2039,
-    0x0152, 0, 0x017d, 0, 0, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x02dc,
-    0x2122, 0x0161, 0x203a, 0x0153, 0, 0x017e, 0x0178,
-];
+/// Decodes one character of an encoding in which all have the same length.
+type DecodeUnit<'a> = &'a dyn Fn(&[u8]) -> Option<char>;
 
-fn from_name(name: &str) -> Result<Charset, Error> {
-    Ok(match name.to_lowercase().replace(['_', ' '], "-").as_str() {
-        "" | "utf-8" | "utf8" => Charset::Utf8 { has_bom: false },
-        "utf-8-sig" => Charset::Utf8 { has_bom: true },
-        "utf-32" | "utf32" => Charset::Utf32 { big_endian: false, has_bom: true },
-        "utf-16" | "utf16" => Charset::Utf16 { big_endian: false, has_bom: true },
-        "utf-16-le" | "utf-16le" => Charset::Utf16 { big_endian: false, has_bom: false },
-        "utf-16-be" | "utf-16be" => Charset::Utf16 { big_endian: true, has_bom: false },
-        "utf-32-le" | "utf-32le" => Charset::Utf32 { big_endian: false, has_bom: false },
-        "utf-32-be" | "utf-32be" => Charset::Utf32 { big_endian: true, has_bom: false },
-        "latin-1" | "latin1" | "iso-8859-1" | "iso8859-1" => Charset::Latin1,
-        "windows-1252" | "cp1252" | "1252" => Charset::Windows1252,
-        "ascii" | "us-ascii" => Charset::Ascii,
-        _ => return Err(template_error(format!("unknown encoding: {name}"))),
-    })
+/// Returns the encoding with this name, and whether its text starts with a byte-order mark.
+fn from_name(name: &str) -> Result<(Charset, bool), Error> {
+    let label = name.to_lowercase().replace(['_', ' '], "-");
+    let compact = label.replace('-', "");
+    let standard = |label: &str| Encoding::for_label_no_replacement(label.as_bytes());
+    let charset = match compact.as_str() {
+        "ascii" | "usascii" => Some(Charset::Bytes(0x7f)),
+        "latin1" | "iso88591" | "l1" => Some(Charset::Bytes(0xff)),
+        "utf32" | "utf32le" | "utf32be" => {
+            Some(Charset::Utf32 { is_big_endian: compact.ends_with("be") })
+        }
+        other => match other {
+            "" | "utf8sig" => Some(UTF_8),
+            "utf16" | "utf16le" => Some(UTF_16LE),
+            "utf16be" => Some(UTF_16BE),
+            "1252" => Some(encoding_rs::WINDOWS_1252),
+            "cp932" | "shiftjis" => Some(encoding_rs::SHIFT_JIS),
+            "cp936" => Some(encoding_rs::GBK),
+            "cp949" => Some(encoding_rs::EUC_KR),
+            "latin9" => Some(encoding_rs::ISO_8859_15),
+            "macroman" => Some(encoding_rs::MACINTOSH),
+            _ => standard(&label).or_else(|| standard(other)),
+        }
+        .map(Charset::Standard),
+    };
+    let charset = charset.ok_or_else(|| template_error(format!("unknown encoding: {name}")))?;
+    Ok((charset, matches!(compact.as_str(), "utf8sig" | "utf16" | "utf32")))
 }
 
-const BYTE_ORDER_MARK: char = '\u{feff}';
+const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// How to handle a character or byte that is invalid in an encoding: Python's `errors` argument.
 #[derive(Clone, Copy, PartialEq)]
@@ -66,85 +75,74 @@ impl OnError {
 }
 
 impl Charset {
-    fn has_byte_order_mark(&self) -> bool {
-        matches!(
-            self,
-            Charset::Utf8 { has_bom: true }
-                | Charset::Utf16 { has_bom: true, .. }
-                | Charset::Utf32 { has_bom: true, .. }
-        )
-    }
-
-    /// Appends a character's bytes. Returns `None` if the encoding cannot represent the character.
-    fn encode_char(&self, c: char, out: &mut Vec<u8>) -> Option<()> {
-        let byte = u8::try_from(c).ok();
+    /// Appends the bytes of `text`, up to the first character that the encoding lacks. Returns that
+    /// character and the text after it.
+    fn encode_start<'t>(self, text: &'t str, out: &mut Vec<u8>) -> Option<(char, &'t str)> {
+        let is_missing = |c: char| {
+            byte_text::surrogate(c).is_some()
+                || matches!(self, Charset::Bytes(last) if c > char::from(last))
+        };
+        let (start, rest) = text.split_at(text.find(is_missing).unwrap_or(text.len()));
+        let numbers = start.chars().map(u32::from);
         match self {
-            _ if byte_text::surrogate(c).is_some() => return None,
-            Charset::Utf8 { .. } => out.extend(c.encode_utf8(&mut [0; 4]).bytes()),
-            Charset::Utf16 { big_endian, .. } => {
-                out.extend(c.encode_utf16(&mut [0; 2]).iter().flat_map(|unit| {
-                    if *big_endian { unit.to_be_bytes() } else { unit.to_le_bytes() }
-                }));
+            Charset::Bytes(_) => out.extend(numbers.map(|number| number as u8)),
+            Charset::Utf32 { is_big_endian: true } => {
+                out.extend(numbers.flat_map(u32::to_be_bytes))
             }
-            Charset::Utf32 { big_endian, .. } => out.extend(if *big_endian {
-                u32::from(c).to_be_bytes()
-            } else {
-                u32::from(c).to_le_bytes()
-            }),
-            Charset::Latin1 => out.push(byte?),
-            Charset::Ascii => out.push(byte.filter(u8::is_ascii)?),
-            Charset::Windows1252 => out.push(
-                match WINDOWS_1252
-                    .iter()
-                    .position(|unit| u32::from(*unit) == u32::from(c) && *unit != 0)
+            Charset::Utf32 { .. } => out.extend(numbers.flat_map(u32::to_le_bytes)),
+            Charset::Standard(it) if it == UTF_16BE => {
+                out.extend(start.encode_utf16().flat_map(u16::to_be_bytes));
+            }
+            Charset::Standard(it) if it == UTF_16LE => {
+                out.extend(start.encode_utf16().flat_map(u16::to_le_bytes));
+            }
+            Charset::Standard(encoding) => {
+                let mut encoder = encoding.new_encoder();
+                out.reserve(encoder.max_buffer_length_from_utf8_without_replacement(start.len())?);
+                if let (EncoderResult::Unmappable(c), length) =
+                    encoder.encode_from_utf8_to_vec_without_replacement(start, out, true)
                 {
-                    Some(index) => u8::try_from(index + 0x80).ok()?,
-                    None => byte.filter(|byte| !(0x80..0xa0).contains(byte))?,
-                },
-            ),
+                    return Some((c, &text[length..]));
+                }
+            }
         }
-        Some(())
+        let mut rest = rest.chars();
+        Some((rest.next()?, rest.as_str()))
     }
 
-    /// Decodes the first character of a non-empty slice. Returns the character, if valid, and its
-    /// length in bytes.
-    fn decode_first(&self, bytes: &[u8]) -> (Option<char>, usize) {
-        match self {
-            Charset::Utf8 { .. } => {
-                let Some(chunk) = bytes[..bytes.len().min(4)].utf8_chunks().next() else {
-                    return (None, 1);
+    /// Appends the text of `bytes`, up to the first invalid sequence. Returns that sequence and the
+    /// bytes after it.
+    fn decode_start<'b>(self, bytes: &'b [u8], out: &mut String) -> Option<(&'b [u8], &'b [u8])> {
+        let (width, character): (usize, DecodeUnit<'_>) = match self {
+            Charset::Bytes(last) => (1, &move |unit| (unit[0] <= last).then(|| unit[0].into())),
+            Charset::Utf32 { is_big_endian } => (4, &move |unit| {
+                let number = u32::from_le_bytes(unit.try_into().ok()?);
+                char::from_u32(if is_big_endian { number.swap_bytes() } else { number })
+            }),
+            Charset::Standard(encoding) => {
+                let mut decoder = encoding.new_decoder_without_bom_handling();
+                out.reserve(decoder.max_utf8_buffer_length_without_replacement(bytes.len())?);
+                let (DecoderResult::Malformed(invalid, after), length) =
+                    decoder.decode_to_string_without_replacement(bytes, out, true)
+                else {
+                    return None;
                 };
-                chunk
-                    .valid()
-                    .chars()
-                    .next()
-                    .map_or((None, chunk.invalid().len()), |c| (Some(c), c.len_utf8()))
+                let (read, rest) = bytes.split_at(length - usize::from(after));
+                return Some((&read[read.len() - usize::from(invalid)..], rest));
             }
-            Charset::Utf16 { big_endian, .. } => {
-                let units = bytes.as_chunks().0.iter().map(|pair| {
-                    if *big_endian { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) }
-                });
-                let first = char::decode_utf16(units).next().and_then(Result::ok);
-                (first, first.map_or(2, |c| 2 * c.len_utf16()))
-            }
-            Charset::Utf32 { big_endian, .. } => (
-                bytes.first_chunk().and_then(|unit| {
-                    char::from_u32(if *big_endian {
-                        u32::from_be_bytes(*unit)
-                    } else {
-                        u32::from_le_bytes(*unit)
-                    })
-                }),
-                4,
-            ),
-            Charset::Ascii => (Some(char::from(bytes[0])).filter(char::is_ascii), 1),
-            Charset::Windows1252 if (0x80..0xa0).contains(&bytes[0]) => (
-                char::from_u32(WINDOWS_1252[usize::from(bytes[0]) - 0x80].into())
-                    .filter(|c| *c != '\0'),
-                1,
-            ),
-            Charset::Latin1 | Charset::Windows1252 => (Some(char::from(bytes[0])), 1),
+        };
+        for (index, unit) in bytes.chunks(width).enumerate() {
+            let Some(c) = character(unit) else {
+                return Some((unit, &bytes[index * width + unit.len()..]));
+            };
+            out.push(c);
         }
+        None
+    }
+
+    /// Returns true if binary data passes through unchanged.
+    fn keeps_bytes(self, on_error: OnError) -> bool {
+        on_error == OnError::Default && matches!(self, Charset::Standard(it) if it == UTF_8)
     }
 }
 
@@ -157,20 +155,15 @@ pub(crate) fn encode_string(text: &str, name: &str) -> Result<Vec<u8>, Error> {
 }
 
 /// Implements `str.encode`.
-pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8>, Error> {
-    let charset = from_name(name)?;
+pub(crate) fn encode(mut text: &str, name: &str, on_error: OnError) -> Result<Vec<u8>, Error> {
+    let (charset, has_mark) = from_name(name)?;
     let mut out = Vec::new();
-    if charset.has_byte_order_mark() {
-        charset.encode_char(BYTE_ORDER_MARK, &mut out);
-    }
-    if matches!(charset, Charset::Utf8 { .. }) && on_error == OnError::Default {
+    charset.encode_start(if has_mark { BYTE_ORDER_MARK } else { "" }, &mut out);
+    if charset.keeps_bytes(on_error) {
         out.append(&mut byte_text::to_raw_bytes(text));
         return Ok(out);
     }
-    for c in text.chars() {
-        if charset.encode_char(c, &mut out).is_some() {
-            continue;
-        }
+    while let Some((c, rest)) = charset.encode_start(text, &mut out) {
         let replacement = match on_error {
             OnError::Ignore => String::new(),
             OnError::Replace => "?".to_owned(),
@@ -183,9 +176,8 @@ pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8
                 return Err(template_error(format!("the encoding {name} has no character {c:?}")));
             }
         };
-        for c in replacement.chars() {
-            charset.encode_char(c, &mut out);
-        }
+        charset.encode_start(&replacement, &mut out);
+        text = rest;
     }
     Ok(out)
 }
@@ -200,39 +192,61 @@ pub(crate) fn decode_bytes(bytes: &[u8], name: &str) -> Result<String, Error> {
 
 /// Implements `bytes.decode`.
 pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<String, Error> {
-    let charset = match from_name(name)? {
-        Charset::Utf16 { has_bom: true, .. } => {
-            Charset::Utf16 { big_endian: bytes.starts_with(&[0xfe, 0xff]), has_bom: true }
-        }
-        Charset::Utf32 { has_bom: true, .. } => {
-            Charset::Utf32 { big_endian: bytes.starts_with(&[0, 0, 0xfe, 0xff]), has_bom: true }
-        }
-        other => other,
-    };
-    if charset.has_byte_order_mark() {
-        let mut bom = Vec::new();
-        charset.encode_char(BYTE_ORDER_MARK, &mut bom);
-        bytes = bytes.strip_prefix(bom.as_slice()).unwrap_or(bytes);
+    let (mut charset, has_mark) = from_name(name)?;
+    if has_mark {
+        charset = match (charset, bytes) {
+            (Charset::Utf32 { .. }, [0, 0, 0xfe, 0xff, ..]) => {
+                Charset::Utf32 { is_big_endian: true }
+            }
+            (Charset::Standard(it), [0xfe, 0xff, ..]) if it == UTF_16LE => {
+                Charset::Standard(UTF_16BE)
+            }
+            _ => charset,
+        };
+        let mut mark = Vec::new();
+        charset.encode_start(BYTE_ORDER_MARK, &mut mark);
+        bytes = bytes.strip_prefix(mark.as_slice()).unwrap_or(bytes);
     }
-    if matches!(charset, Charset::Utf8 { .. }) && on_error == OnError::Default {
+    if charset.keeps_bytes(on_error) {
         return Ok(byte_text::decode_lossless(bytes));
     }
     let mut out = String::new();
-    while !bytes.is_empty() {
-        let (character, length) = charset.decode_first(bytes);
-        let (consumed, rest) = bytes.split_at(length.min(bytes.len()));
-        match (character, on_error) {
-            (Some(c), _) => out.push(c),
-            (None, OnError::Ignore) => {}
-            (None, OnError::Replace) => out.push(char::REPLACEMENT_CHARACTER),
-            (None, OnError::BackslashReplace) => {
-                out.extend(consumed.iter().map(|byte| unicode::escape(char::from(*byte))))
+    while let Some((invalid, rest)) = charset.decode_start(bytes, &mut out) {
+        match on_error {
+            OnError::Ignore => {}
+            OnError::Replace => out.push(char::REPLACEMENT_CHARACTER),
+            OnError::BackslashReplace => {
+                out.extend(invalid.iter().map(|byte| unicode::escape(char::from(*byte))));
             }
-            (None, _) => {
+            OnError::Default | OnError::XmlReplace => {
                 return Err(template_error(format!("these bytes are not valid text in {name}")));
             }
         }
         bytes = rest;
     }
     Ok(out)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn encodings_have_the_bytes_that_python_gives() {
+        for (name, text, bytes) in [
+            ("cp1251", "При", &b"\xcf\xf0\xe8"[..]),
+            ("iso8859_15", "€", b"\xa4"),
+            ("shift_jis", "日", b"\x93\xfa"),
+            ("gbk", "你", b"\xc4\xe3"),
+            ("latin-1", "\u{80}é", b"\x80\xe9"),
+            ("utf-16", "a", b"\xff\xfea\0"),
+            ("utf-32-be", "a", b"\0\0\0a"),
+        ] {
+            assert_eq!(encode_string(text, name).unwrap(), bytes, "{name}");
+            assert_eq!(decode_bytes(bytes, name).unwrap(), text, "{name}");
+        }
+        assert!(encode_string("你", "cp1251").is_err() && encode_string("€", "latin-1").is_err());
+        assert_eq!(encode("a你b", "cp1251", OnError::Replace).unwrap(), b"a?b");
+        assert_eq!(decode(b"a\xffb", "utf-8", OnError::BackslashReplace).unwrap(), "a\\xffb");
+    }
 }

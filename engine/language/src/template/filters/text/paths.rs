@@ -1,6 +1,6 @@
 //! Path filters and globbing.
 
-use super::{patterns, windows_paths};
+use super::windows_paths;
 use crate::environment;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::convert::{list_of, to_plain_data};
@@ -217,7 +217,6 @@ pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
             found.iter_mut().for_each(|p| p.push(&part));
             continue;
         }
-        let matcher = patterns::glob_to_regex(&part);
         let mut next = Vec::new();
         for directory in found {
             let current_dir =
@@ -226,10 +225,7 @@ pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
             let names = entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned());
             next.extend(
                 names
-                    .filter(|n| {
-                        n.starts_with('.') == part.starts_with('.')
-                            && matcher.as_ref().is_some_and(|m| m.is_match(n).unwrap_or(false))
-                    })
+                    .filter(|n| protocol::wildcard::matches_path(&part, n))
                     .map(|n| directory.join(n)),
             );
         }

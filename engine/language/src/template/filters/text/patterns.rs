@@ -4,7 +4,6 @@ use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::convert::to_plain_data;
 use crate::template::values::errors::template_error;
 use crate::template::values::{containers, limits};
-use fancy_regex::Regex;
 use formats::python_regex::{Flags, Pattern};
 use minijinja::value::Tuple;
 use minijinja::{Error, Value as JinjaValue};
@@ -57,29 +56,6 @@ pub(crate) fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
     let regex =
         compile(&call.text(0, "pattern")?.unwrap_or_default(), flags).map_err(template_error)?;
     regex.is_match(&to_plain_data(&call.value)?.to_string()).map_err(template_error)
-}
-
-/// Converts a glob pattern to a regular expression.
-pub(crate) fn glob_to_regex(glob: &str) -> Option<Regex> {
-    let mut out = String::from("^");
-    let mut rest = glob;
-    while let Some(c) = rest.chars().next() {
-        rest = &rest[c.len_utf8()..];
-        match c {
-            '*' => out.push_str("[^/]*"),
-            '?' => out.push_str("[^/]"),
-            '[' if rest.contains(']') => {
-                let (class, tail) = rest.split_once(']').unwrap_or((rest, ""));
-                out.push_str(&format!(
-                    "[{}]",
-                    class.replacen('!', "^", usize::from(class.starts_with('!')))
-                ));
-                rest = tail;
-            }
-            c => out.push_str(&escape(&c.to_string())),
-        }
-    }
-    Regex::new(&(out + "$")).ok()
 }
 
 /// Escapes a string as Python's `re.escape` does.

@@ -10,7 +10,7 @@ use crate::configuration::OptionOrigin::{Argument, Env};
 use crate::template::lookups::LookupRequest;
 use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
-use data_encoding::BASE64;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::{Map, Value};
@@ -387,7 +387,7 @@ fn get_secret_value(client: &Client<'_>, body: &Json) -> ServiceResult<Value> {
     if let Some(text) = response.get("SecretString").and_then(Json::as_str) {
         return Ok(Value::str(text));
     }
-    let bytes = BASE64
+    let bytes = BASE64_STANDARD
         .decode(string_field(&response, "SecretBinary").as_bytes())
         .map_err(|e| Failure::new("the binary secret is not valid Base64").note(e.to_string()))?;
     Ok(Value::from(byte_text::decode_lossless(&bytes)))

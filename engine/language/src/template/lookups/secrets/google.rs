@@ -11,7 +11,7 @@ use crate::configuration::OptionOrigin::{Argument, Env};
 use crate::template::lookups::LookupRequest;
 use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
-use data_encoding::BASE64;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
@@ -122,7 +122,7 @@ pub(super) fn secret_manager_lookup(request: &LookupRequest<'_>) -> Result<Vec<V
                     .pointer("/payload/data")
                     .and_then(serde_json::Value::as_str)
                     .unwrap_or_default();
-                let bytes = BASE64.decode(data.as_bytes()).map_err(|e| {
+                let bytes = BASE64_STANDARD.decode(data.as_bytes()).map_err(|e| {
                     Failure::new(format!("the secret `{name}` is not valid Base64"))
                         .note(e.to_string())
                 })?;

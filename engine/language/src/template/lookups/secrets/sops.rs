@@ -10,6 +10,7 @@ use crate::template::lookups::settings::LookupOptions;
 use crate::template::values::errors::template_error;
 use crate::vault::sops::options::Options;
 use crate::vault::sops::{Format, Selection, decrypt_file};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use minijinja::Error;
 use protocol::byte_text;
 use protocol::value::Value;
@@ -68,7 +69,7 @@ pub(super) fn decrypt_files(request: &LookupRequest<'_>) -> Result<Vec<Value>, E
         out.push(if settings.flag("base64", false)? {
             let bytes = byte_text::to_raw_bytes(&text);
             let bytes = if strip_right { bytes.trim_ascii_end() } else { bytes.as_slice() };
-            Value::from(data_encoding::BASE64.encode(bytes))
+            Value::from(BASE64_STANDARD.encode(bytes))
         } else {
             Value::str(if strip_right { text.trim_end() } else { text.as_str() })
         });

@@ -76,8 +76,9 @@ pub(super) fn matching(search_path: &[PathBuf], kind: &str, pattern: &str) -> Ve
     let mut matches = bases.map(|base| {
         let base = offline::relocate(base.join(directory));
         let is_match = |file: &&PathBuf| {
-            file.strip_prefix(&base)
-                .is_ok_and(|rest| offline::matches_wildcards(name, &rest.to_string_lossy()))
+            file.strip_prefix(&base).is_ok_and(|rest| {
+                protocol::wildcard::matches_stars(&name.replace('?', "*"), &rest.to_string_lossy())
+            })
         };
         files_below(&base).iter().filter(is_match).cloned().collect::<Vec<_>>()
     });

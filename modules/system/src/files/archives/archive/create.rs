@@ -436,14 +436,14 @@ fn desired_archive_bytes(
         let content = members.iter().find_map(|member| {
             if let Kind::File(content) = &member.kind { Some(content.clone()) } else { None }
         });
-        return compress(sources.format, content.unwrap_or_default(), host);
+        return compress(sources.format, content.unwrap_or_default());
     }
     match sources.format {
         OutputFormat::Zip => build_zip(&members, host).map(LargeContent::from),
         format => {
             let tar = build_tar(&members)
                 .map_err(|e| Failure::new(format!("cannot pack {}: {e}", dest.display())))?;
-            compress(format, tar, host)
+            compress(format, tar)
         }
     }
 }

@@ -2,12 +2,11 @@
 
 use super::create::OutputFormat;
 use super::{Kind, Member};
+use host::Host;
 use host::files::content::large_content::{LargeContent, LargeContentWriter};
 use host::files::display_path;
-use host::{CivilTime, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::io::{Cursor, Write};
-use std::time::Duration;
 
 /// Builds an uncompressed tar archive.
 pub(super) fn build_tar(members: &[&Member]) -> std::io::Result<LargeContent> {
@@ -37,6 +36,8 @@ pub(super) fn build_tar(members: &[&Member]) -> std::io::Result<LargeContent> {
                 header.set_entry_type(tar::EntryType::Symlink);
                 builder.append_link(&mut header, &member.path, target)?;
             }
+            // Only `unarchive` finds such members.
+            Kind::Special(..) => {}
         }
     }
     builder.into_inner()?.finish()
@@ -44,24 +45,12 @@ pub(super) fn build_tar(members: &[&Member]) -> std::io::Result<LargeContent> {
 
 /// Builds a zip archive.
 pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, ModuleError> {
-    let utc_offset = host.time_zone().0;
+    let zone = host.time_zone();
     let pack_error = |e: zip::result::ZipError| ModuleError::failed(format!("cannot pack: {e}"));
     let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for member in members {
-        let modified_at = CivilTime::from_unix_time(
-            Duration::from_secs(member.modified.map_or(0, |seconds| seconds.max(0.0) as u64)),
-            utc_offset,
-        );
-        let to_u8 = |number: u32| u8::try_from(number).unwrap_or(0);
-        let year = u16::try_from(modified_at.year).unwrap_or(1980);
-        let time = zip::DateTime::from_date_and_time(
-            year,
-            to_u8(modified_at.month),
-            to_u8(modified_at.day),
-            to_u8(modified_at.hour),
-            to_u8(modified_at.minute),
-            to_u8(modified_at.second),
-        );
+        let time = jiff::Timestamp::from_second(member.modified.unwrap_or(0.0) as i64);
+        let time = zip::DateTime::try_from(zone.to_datetime(time.unwrap_or_default()));
         let options = zip::write::SimpleFileOptions::default()
             .compression_method(zip::CompressionMethod::Deflated)
             .unix_permissions(member.mode)
@@ -79,6 +68,7 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
                 writer.start_file(name, options).map_err(pack_error)?;
                 writer.write_all(content).map_err(|e| pack_error(e.into()))?;
             }
+            Kind::Special(..) => {}
             Kind::Directory => writer.add_directory(name, options).map_err(pack_error)?,
             Kind::Link(target) | Kind::Hard(target) => {
                 let Some(target) = target.to_str() else {
@@ -101,7 +91,6 @@ pub(super) fn build_zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>,
 pub(super) fn compress(
     format: OutputFormat,
     uncompressed: LargeContent,
-    host: &mut Host,
 ) -> Result<LargeContent, ModuleError> {
     let compress_error = |e: std::io::Error| ModuleError::failed(format!("cannot compress: {e}"));
     match format {
@@ -114,7 +103,9 @@ pub(super) fn compress(
             encoder.finish().and_then(LargeContentWriter::finish).map_err(compress_error)
         }
         OutputFormat::Xz => {
-            let mut encoder = liblzma::write::XzEncoder::new(LargeContentWriter::default(), 6);
+            let options = lzma_rust2::XzOptions::with_preset(6);
+            let mut encoder = lzma_rust2::XzWriter::new(LargeContentWriter::default(), options)
+                .map_err(compress_error)?;
             encoder.write_all(&uncompressed).map_err(compress_error)?;
             encoder.finish().and_then(LargeContentWriter::finish).map_err(compress_error)
         }
@@ -128,7 +119,11 @@ pub(super) fn compress(
             .map_err(compress_error)?;
             packed.finish().map_err(compress_error)
         }
-        OutputFormat::Bz2 => super::filter::run(host, ["bzip2", "-c"], &uncompressed),
+        OutputFormat::Bz2 => {
+            let level = bzip2::Compression::best();
+            let encoder = bzip2::read::BzEncoder::new(&uncompressed[..], level);
+            LargeContent::read(encoder).map_err(compress_error)
+        }
         OutputFormat::Tar | OutputFormat::Zip => Ok(uncompressed),
     }
 }

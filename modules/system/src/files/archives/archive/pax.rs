@@ -17,6 +17,8 @@ pub(super) struct Overrides {
     /// The real name and size of a sparse file.
     pub(super) sparse_name: Option<PathBuf>,
     pub(super) sparse_size: Option<u64>,
+    /// The offset and length of each extent, in the sparse formats before 1.0.
+    pub(super) sparse_map: Option<Vec<u64>>,
 }
 
 impl Overrides {
@@ -37,8 +39,16 @@ impl Overrides {
                 (Ok("GNU.sparse.realsize"), Ok(size)) => {
                     overrides.sparse_size = Some(size.parse().map_err(io::Error::other)?);
                 }
-                (Ok("GNU.sparse.size"), _) => {
-                    return Err(io::Error::other("sparse formats before 1.0 are not supported"));
+                (Ok("GNU.sparse.size"), Ok(size)) => {
+                    overrides.sparse_size = Some(size.parse().map_err(io::Error::other)?);
+                    overrides.sparse_map.get_or_insert_default();
+                }
+                (Ok("GNU.sparse.map" | "GNU.sparse.offset" | "GNU.sparse.numbytes"), Ok(list)) => {
+                    let numbers: Result<Vec<u64>, _> = list.split(',').map(str::parse).collect();
+                    overrides
+                        .sparse_map
+                        .get_or_insert_default()
+                        .extend(numbers.map_err(io::Error::other)?);
                 }
                 _ => {}
             }
@@ -47,9 +57,14 @@ impl Overrides {
     }
 }
 
-/// Returns the content of a member in GNU's sparse format 1.0. It starts with lines for the number of
-/// extents and for the offset and length of each. Their data follows in the next block.
-pub(super) fn expand_sparse(stored: &[u8], size: u64) -> io::Result<LargeContent> {
+/// Returns the content of a sparse member. Without a `map` it is in GNU's format 1.0: it starts with lines
+/// for the number of extents and for the offset and length of each, and their data follows in the next block.
+pub(super) fn expand_sparse(
+    stored: &[u8],
+    size: u64,
+    map: Option<Vec<u64>>,
+) -> io::Result<LargeContent> {
+    super::check_size(size)?;
     let invalid = || io::Error::other("the map of a sparse file is invalid");
     let mut rest = stored;
     let mut number = || {
@@ -57,13 +72,15 @@ pub(super) fn expand_sparse(stored: &[u8], size: u64) -> io::Result<LargeContent
         rest.read_line(&mut line)?;
         line.trim_end().parse::<u64>().map_err(|_| invalid())
     };
-    let extents = (0..number()?).map(|_| Ok((number()?, number()?)));
-    let extents = extents.collect::<io::Result<Vec<_>>>()?;
+    let map = match map {
+        Some(map) => map,
+        None => (0..number()?.saturating_mul(2)).map(|_| number()).collect::<io::Result<_>>()?,
+    };
     let start = (stored.len() - rest.len()).next_multiple_of(512);
     let mut data = stored.get(start..).unwrap_or_default();
     let (mut parts, mut position) = (Vec::new(), 0);
-    for (offset, length) in extents.into_iter().chain([(size, 0)]) {
-        let hole = offset.checked_sub(position).filter(|_| offset <= super::MAX_UNPACKED_BYTES);
+    for &[offset, length] in map.as_chunks().0.iter().chain([&[size, 0]]) {
+        let hole = offset.checked_sub(position).filter(|_| offset <= size);
         let extent = data.split_off(..length as usize).ok_or_else(invalid)?;
         parts.push(io::repeat(0).take(hole.ok_or_else(invalid)?).chain(extent));
         position = offset + length;

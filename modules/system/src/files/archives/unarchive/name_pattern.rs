@@ -54,6 +54,7 @@ impl NamePattern {
         }
         let depth = |text: &str| text.matches('/').count();
         (!self.matching.wildcards_stop_at_slash || depth(pattern) == depth(name))
-            && wildcard::matches(pattern, name)
+            // Unlike Python, tar also negates a set with `^`.
+            && wildcard::matches(&pattern.replace("[^", "[!"), name)
     }
 }
