@@ -3,7 +3,7 @@ once: |
   cd /root; export FLATPAK_SYSTEM_CACHE_DIR=/root/cache
   for id in org.example.App org.example.Other; do
     mkdir -p $id/files/bin $id/export; printf '[Application]\nname=%s\nruntime=org.example.Base/x86_64/stable\nsdk=org.example.Base/x86_64/stable\ncommand=true\n' $id >$id/metadata; echo 1 >$id/files/x
-    flatpak build-export repo $id stable
+    flatpak build-export --timestamp=2020-01-01T00:00:00Z repo $id stable
   done
   mkdir -p base/files base/usr; printf '[Runtime]\nname=org.example.Base\nruntime=org.example.Base/x86_64/stable\nsdk=org.example.Base/x86_64/stable\n' >base/metadata; flatpak build-export --runtime repo base stable
   flatpak build-update-repo repo

@@ -38,7 +38,7 @@
     - name: Create a swarm
       docker_swarm: {state: present, advertise_addr: 127.0.0.1}
     - name: Label the node
-      docker_node: {hostname: node-0, labels: {disk: ssd}}
+      docker_node: {hostname: "{{ inventory_hostname }}", labels: {disk: ssd}}
     - name: Create a config
       docker_config: {name: settings, data: size = 1}
     - name: Create a secret

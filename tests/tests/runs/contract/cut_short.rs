@@ -5,8 +5,10 @@
 //! are not interrupted. What differs between those, such as a generated key, is not compared.
 
 use super::{NOT_IDEMPOTENT_TAG, contract_dir, find_module, read_yaml};
+use regex::Regex;
 use serde_json::{Value, json};
 use std::collections::HashSet;
+use std::sync::LazyLock;
 use tests::host_state::HostState;
 use tests::{Hosts, Program, Run};
 
@@ -15,9 +17,13 @@ const SYSTEM_CALLS: &str = "/^(mkdir|rename|link|symlink|unlink|f?chmod|[fl]?cho
 const CUTS: [usize; 7] = [1, 2, 3, 5, 8, 13, 21];
 const CUT_HOST: usize = 2;
 /// The records of `engine`, and the logs, stamps and backups that programs make of each state that they pass.
-const IGNORED_PATHS: [&str; 17] = [
+const IGNORED_PATHS: [&str; 20] = [
+    // The three hosts join one GlusterFS cluster, in which they have different parts.
+    "srv/brick/shared/.glusterfs",
+    "var/lib/glusterd/peers",
     // The test builds these on each host, with the time in them.
     "root/wheels",
+    "root/repo",
     "etc/lvm/archive",
     "home/ubuntu/.local/state/engine",
     "root/.npm/_logs",
@@ -45,6 +51,29 @@ fn cutting_tasks(cut: usize) -> Vec<Value> {
     );
     // Only the full agent has `uri`. The handover to it would end the trace.
     vec![json!({"uri": {"url": "http://127.0.0.1:1/", "creates": "/"}}), json!({"shell": attach})]
+}
+
+/// Returns a line of a difference without its sign, and with a placeholder for the names that each host
+/// generates for itself.
+fn without_generated_names(line: &str) -> String {
+    static GENERATED: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"[0-9a-f]{64}|/=[\w=+]+|node-\d").unwrap());
+    GENERATED.replace_all(&line[2..], "*").into_owned()
+}
+
+/// Returns how two states differ, besides having things under different generated names.
+fn difference(reference: &HostState, other: &HostState) -> Vec<String> {
+    let mut remaining: Vec<String> = Vec::new();
+    for line in reference.difference(other) {
+        let is_counterpart = |old: &String| {
+            old[..1] != line[..1] && without_generated_names(old) == without_generated_names(&line)
+        };
+        match remaining.iter().position(is_counterpart) {
+            Some(index) => drop(remaining.remove(index)),
+            None => remaining.push(line),
+        }
+    }
+    remaining
 }
 
 pub(super) fn check(group: &str, packages: &[&str]) {
@@ -105,8 +134,8 @@ pub(super) fn check(group: &str, packages: &[&str]) {
     let name_of = |line: &str| line[2..].split(": ").next().unwrap().to_owned();
     let reference = state(0);
     let noise: HashSet<String> =
-        reference.difference(&state(1)).iter().map(|it| name_of(it)).collect();
-    let mut differences = reference.difference(&state(CUT_HOST));
+        difference(&reference, &state(1)).iter().map(|it| name_of(it)).collect();
+    let mut differences = difference(&reference, &state(CUT_HOST));
     // A task that finishes before its cut leaves the unit of `strace` running.
     differences.retain(|line| !noise.contains(&name_of(line)) && !line.starts_with("+ unit run-"));
     // Python's byte code holds the time at which its source was written.
