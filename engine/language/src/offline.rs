@@ -9,6 +9,7 @@ mod assumptions;
 mod cause;
 mod checkout;
 mod findings;
+mod idle_roles;
 mod ignore_rules;
 mod recorder;
 mod variables;
@@ -24,6 +25,7 @@ pub use checkout::{
     deployed_root, is_in_repository, is_private, locate_project_file, relocate, set_checkout,
 };
 pub use findings::{ExpectedTask, FileUse, Findings, Mistake, UnevaluatedTask};
+pub use idle_roles::{is_idle_role, set_idle_roles};
 pub use recorder::{
     causes, findings, mistakes, record_evaluated_task, record_expected_task, record_file,
     record_handler, record_mistake, record_read, record_task, record_unevaluated,

@@ -418,6 +418,7 @@ impl PlannedResult {
             changed: Changed::No,
             failed: false,
             reason: None,
+            guess: None,
             delegate: None,
             changes: Vec::new(),
         }

@@ -124,6 +124,9 @@ pub struct PlannedResult {
     /// The reason for a failure, or what an unknown result depends on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// In a diff: why the result is listed, if nothing known differs between the revisions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guess: Option<String>,
     /// The host that the task is delegated to, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delegate: Option<String>,

@@ -228,6 +228,7 @@ impl PlannedResult {
             changed: result.changed,
             failed: result.is_failure(),
             reason: None,
+            guess: None,
             delegate: result.delegate.clone(),
             changes: result.changes.iter().map(PlannedChange::of).collect(),
         };

@@ -1,6 +1,7 @@
 //! What a diff reports besides the changes to resources: what it evaluated, what became of each
 //! changed file, the mistakes in the project, and the changes to how tasks run.
 
+use indexmap::{IndexMap, IndexSet};
 use serde::{Deserialize, Serialize};
 
 /// The kind of the resource that stands for a role that is not installed.
@@ -8,6 +9,9 @@ pub const MISSING_ROLE_KIND: &str = "role";
 
 /// The field with the diff of a template's source, for content that cannot be rendered.
 pub const TEMPLATE_FIELD: &str = "template source";
+
+/// The reason of a changed file that belongs to no Ansible content, such as a README.
+pub const UNRELATED_FILE: &str = "not part of any playbook";
 
 /// The `review` field of a diff. Paths are relative to the repository unless stated otherwise.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -28,7 +32,12 @@ pub struct Review {
     /// The changed variables whose effects the changes to resources may not show.
     pub variables: Vec<VariableChange>,
     /// The commands that only the base revision runs.
-    pub removed_commands: Vec<RemovedCommand>,
+    pub removed_commands: Vec<Entry>,
+    /// The resources that only the base revision declares, under a condition that is unknown.
+    pub conditional_removals: Vec<Entry>,
+    /// In the report of a CI job: what the change affects, but the deployment leaves out.
+    #[serde(skip)]
+    pub undeployed: Vec<Entry>,
     /// Why changes are unknown.
     pub causes: Vec<UnknownCause>,
 }
@@ -37,6 +46,11 @@ impl Review {
     /// Returns the files that may have effects which the diff does not show.
     pub fn unevaluated_files(&self) -> impl Iterator<Item = &ChangedFile> {
         self.files.iter().filter(|file| file.is_incomplete())
+    }
+
+    /// Returns true if no Ansible content has changed.
+    pub fn is_unrelated(&self) -> bool {
+        self.files.iter().all(|file| file.reason.as_deref() == Some(UNRELATED_FILE))
     }
 }
 
@@ -51,6 +65,8 @@ pub struct Scope {
     pub playbooks: Vec<String>,
     /// The number of playbooks in the project.
     pub playbook_count: usize,
+    /// The number of the diff's plays that belong to it. They follow those of the previous scope.
+    pub play_count: usize,
 }
 
 /// A file that has been added, changed or removed.
@@ -178,11 +194,28 @@ pub struct VariableChange {
     pub hosts: Vec<String>,
 }
 
-/// A command that no longer runs. Unlike a resource, it leaves nothing to prune.
+/// A resource or command in one of a review's lists.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct RemovedCommand {
+pub struct Entry {
     /// Its kind and name, such as `command make install`.
     pub description: String,
+    /// What limits the statement, such as the condition of its task.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<String>,
     /// The hosts.
     pub hosts: Vec<String>,
+}
+
+/// Joins the entries that differ only in their hosts.
+pub fn merge_entries(entries: impl IntoIterator<Item = Entry>) -> Vec<Entry> {
+    let mut merged: IndexMap<_, IndexSet<String>> = IndexMap::new();
+    for Entry { description, condition, hosts } in entries {
+        merged.entry((description, condition)).or_default().extend(hosts);
+    }
+    let entry = |((description, condition), hosts): (_, IndexSet<String>)| Entry {
+        description,
+        condition,
+        hosts: Vec::from_iter(hosts),
+    };
+    merged.into_iter().map(entry).collect()
 }

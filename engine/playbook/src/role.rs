@@ -97,6 +97,9 @@ impl Role {
         if let Some(task) = &self.substitute {
             return Ok(vec![task.clone()]);
         }
+        if from == "main" && offline::is_idle_role(&self.path) {
+            return Ok(Vec::new());
+        }
         self.items("tasks", from, Owner::Task)
     }
 

@@ -22,6 +22,7 @@ use protocol::model::resource::ResourceId;
 use serde::{Deserialize, Serialize};
 pub(crate) use snapshot::{RecordedResult, asks_for_version};
 pub use snapshot::{Snapshot, SnapshotRecorder};
+pub(crate) use spool::hash_of;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -163,6 +164,8 @@ pub(crate) struct Origin {
     pub(crate) creation_only_by: Option<String>,
     /// A hash of the task's arguments as they are written.
     pub(crate) text_hash: u64,
+    /// A hash of its template's source, if the result has unknown parts.
+    pub(crate) template_hash: u64,
     /// The task's conditions as they are written, if they may be shown.
     pub(crate) when: Option<String>,
     /// The parts of the task that could not be evaluated, as they are written.

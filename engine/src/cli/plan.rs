@@ -85,11 +85,11 @@ pub(super) struct Plan {
 pub(super) struct OutputOptions {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
-    format: Format,
+    pub(super) format: Format,
     /// Maximum size of `markdown` output; file contents are shortened first (pull request comments
     /// are often limited to 65,536 bytes)
     #[arg(long, value_name = "BYTES", default_value_t = 65_000)]
-    max_bytes: usize,
+    pub(super) max_bytes: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -237,9 +237,9 @@ impl Plan {
                     vault.passwords(),
                 );
                 // The plan is valid without the comparison, and all its changes are still shown.
-                match revisions.compare(request, snapshot.as_ref(), super::diff::Purpose::Drift) {
-                    Ok(outcome) => {
-                        outcome.comparison.mark_drift(&mut document);
+                match revisions.compare_for_drift(request, snapshot.as_ref()) {
+                    Ok(comparison) => {
+                        comparison.mark_drift(&mut document);
                         document.base = Some(revisions.base());
                     }
                     Err(errors) => warn_drift_is_not_separated(errors),
@@ -340,6 +340,7 @@ pub(super) fn saved_message(path: &Path, document: &PlanDocument) -> String {
             "Saved, but the plan is incomplete: {command} makes only the changes above, and skips the unreachable hosts.\n"
         )
     } else if document.allowance().is_some()
+        || totals.unknown > 0
         || document.unreported().iter().any(|entry| entry.action.rescue.is_some())
     {
         format!("Saved: {command} does no more than this.\n")

@@ -5,7 +5,9 @@ mod assumptions;
 mod attribution;
 mod decrypted;
 mod discovery;
+mod guesses;
 mod handlers;
+mod idle_roles;
 mod imported_snapshots;
 mod inventory;
 mod layouts;
@@ -36,6 +38,8 @@ all:
 ";
 
 const DIFF: &str = "diff -i hosts.yaml --base HEAD";
+const COMMENT: &str = "diff --format markdown";
+const DEBIAN: (&str, &str) = ("ansible.cfg", "[engine]\nassumed_system = Debian 12\n");
 const NO_CHANGES: [&str; 0] = [];
 
 fn git(project: &Project, arguments: &[&str]) {
@@ -87,6 +91,12 @@ fn playbook(tasks: &str) -> String {
 fn run_json(project: &Project, code: i32, arguments: &str) -> Value {
     let text = project.run(code, &format!("{arguments} --format json"));
     serde_json::from_str(&text[text.find("{\n  \"format\"").expect(&text)..]).unwrap()
+}
+
+/// Returns the part of a comment that needs no click.
+#[track_caller]
+fn visible(project: &Project) -> String {
+    project.run(0, COMMENT).split("<details>").next().unwrap().to_owned()
 }
 
 /// Replaces the commit IDs in a report.
@@ -335,7 +345,8 @@ fn a_commit_that_repairs_the_project_can_be_compared() {
     let project = repository(&[("site.yaml", "- hosts: [\n")]);
     assert!(project.run(1, DIFF).contains("site.yaml"));
     project.write("site.yaml", playbook(" [group: {name: shop}]"));
-    assert_eq!(changes(&project), ["db-1 create group shop", "db-1 ? base revision HEAD"]);
+    assert_eq!(changes(&project), ["db-1 ? group shop"]);
+    assert!(project.run(0, DIFF).contains("the base revision is broken"));
 }
 
 #[test]

@@ -152,6 +152,7 @@ fn plan(name: &str, content: &str) -> Plan {
         changed: Changed::Yes,
         failed,
         reason: failed.then_some(name.to_owned()),
+        guess: None,
         delegate: None,
         changes: vec![change.clone()],
     };

@@ -2,6 +2,7 @@
 //! secret's value, and a task must not depend on a secret that it does not use.
 
 use crate::support::project::Project;
+use crate::support::rng::Rng;
 use regex::Regex;
 
 /// The projects use these words in paths and contents. The host's files start without them.
@@ -26,17 +27,7 @@ const SECRET_TASKS: [&str; 4] = [
     "lineinfile: {path: '@/A/secret-N', line: 'B {{ secret }}', create: true}",
 ];
 
-/// SplitMix64.
-struct Rng(u64);
-
 impl Rng {
-    fn pick<'a>(&mut self, items: &[&'a str]) -> &'a str {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let z = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        items[usize::try_from((z ^ (z >> 31)) % items.len() as u64).unwrap()]
-    }
-
     /// The word under test is `A` or `B` in most tasks.
     fn tasks(
         &mut self,

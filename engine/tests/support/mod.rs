@@ -5,6 +5,7 @@ pub(crate) mod galaxy;
 pub(crate) mod launcher;
 pub(crate) mod plans;
 pub(crate) mod project;
+pub(crate) mod rng;
 pub(crate) mod source;
 pub(crate) mod team;
 

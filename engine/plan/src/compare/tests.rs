@@ -41,6 +41,7 @@ fn row(fields: Vec<PlannedField>) -> PlannedResult {
         changed: Changed::Yes,
         failed: false,
         reason: None,
+        guess: None,
         delegate: None,
         changes: vec![change],
     }

@@ -34,6 +34,7 @@ impl ResultLog {
                 changed,
                 failed: false,
                 reason: None,
+                guess: None,
                 delegate: None,
                 ref changes,
             } if changes.is_empty() => Entry::Plain(host, status, changed),
@@ -63,6 +64,7 @@ fn plain_result(status: Status, changed: Changed) -> PlannedResult {
         changed,
         failed: false,
         reason: None,
+        guess: None,
         delegate: None,
         changes: Vec::new(),
     }

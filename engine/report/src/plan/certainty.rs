@@ -168,6 +168,7 @@ mod tests {
             changed: Changed::Yes,
             failed: false,
             reason: Some(reason.to_owned()).filter(|reason| !reason.is_empty()),
+            guess: None,
             delegate: None,
             changes: changes.iter().map(change).collect(),
         };

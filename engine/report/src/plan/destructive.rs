@@ -133,7 +133,8 @@ pub(crate) fn collect<'a>(
     }
     for HostResult { play_index, task_index, task, host, row, .. } in overview.plan.results() {
         for (number, change) in row.changes.iter().enumerate().filter(|_| !row.failed) {
-            let Some(destruction) = change.destruction() else { continue };
+            let is_listed = overview.is_destructive(play_index, row, change);
+            let Some(destruction) = change.destruction().filter(|_| is_listed) else { continue };
             // Removing a link and creating it again only changes its target.
             if is_link(change)
                 && change.action == Action::Delete

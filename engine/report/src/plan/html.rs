@@ -157,6 +157,7 @@ mod tests {
             changed: Changed::Yes,
             failed: false,
             reason: Some(HOSTILE.into()),
+            guess: None,
             delegate: None,
             changes: vec![change],
         };

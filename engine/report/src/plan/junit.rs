@@ -165,6 +165,7 @@ mod tests {
             changed: Changed::Yes,
             failed,
             reason: reason.map(String::from),
+            guess: None,
             delegate: None,
             changes,
         };

@@ -11,7 +11,7 @@ use super::overview::Overview;
 use super::rendered::{Block, Rendered};
 use super::review::Prominence;
 use super::text::format_hosts_abbreviated;
-use super::unreported;
+use super::{guesses, unreported};
 use crate::similar_messages::HOSTNAME_PLACEHOLDER;
 use fit::{FOLD_END, FOLD_START, Section};
 use plan::{Plan, PlannedChange, PlannedResult, PlannedTask};
@@ -34,6 +34,8 @@ pub fn render(plan: &Plan, max_bytes: usize) -> String {
 
 /// Renders a plan as `render` does, with its origin, counts per group and rule verdicts.
 pub fn render_overview(overview: &Overview<'_>, max_bytes: usize) -> String {
+    let findings = guesses::remove(overview.plan);
+    let overview = &findings.as_ref().map_or(*overview, |it| overview.with_folded_guesses(it));
     let outline = Outline::of(overview.plan, &overview.document.causes);
     let (parts, unchanged_hosts) = outline
         .render_parts(overview, |task_summary, task, row| render_task(task_summary, task, row));

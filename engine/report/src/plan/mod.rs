@@ -2,6 +2,7 @@
 
 pub(crate) mod certainty;
 mod destructive;
+mod guesses;
 pub mod html;
 pub mod junit;
 pub mod leftovers;

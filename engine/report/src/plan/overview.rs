@@ -1,5 +1,6 @@
 //! What a report says about a plan as a whole: its origin, and its counts per host group.
 
+use super::guesses::{self, Guesses};
 use super::review::{self, List, Prominence};
 use super::text::{format_hosts_abbreviated, summary, summary_counts};
 use crate::similar_messages::normalize_for_grouping;
@@ -7,7 +8,7 @@ use indexmap::{IndexMap, IndexSet};
 use plan::document::PlanDocument;
 use plan::review::FileStatus;
 use plan::unreported::Unreported;
-use plan::{HostResult, Plan, PlannedChange, PlannedTask, Totals};
+use plan::{HostResult, Plan, PlannedChange, PlannedResult, PlannedTask, Totals};
 use protocol::change::Action;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::LazyLock;
@@ -28,6 +29,8 @@ pub struct Overview<'a> {
     pub(crate) document: &'a PlanDocument,
     /// False if the reader has just typed the command that made the plan.
     shows_origin: bool,
+    /// True if `plan` lacks the guesses of the document's plan.
+    folds_guesses: bool,
 }
 
 /// A top-level division of a report: the commit's changes, the drift, or all changes together.
@@ -82,17 +85,39 @@ pub(crate) struct Failure<'a> {
 impl<'a> Overview<'a> {
     /// Creates the overview of a saved plan.
     pub fn new(document: &'a PlanDocument) -> Overview<'a> {
-        Overview { plan: &document.plan, document, shows_origin: true }
+        Overview { plan: &document.plan, document, shows_origin: true, folds_guesses: false }
     }
 
     /// Creates the overview of a plan that is about to be applied. `plan` is shown instead of the document's own.
     pub fn before_apply(plan: &'a Plan, document: &'a PlanDocument) -> Overview<'a> {
-        Overview { plan, document, shows_origin: false }
+        Overview { plan, document, shows_origin: false, folds_guesses: false }
     }
 
     /// Creates the overview of nothing but a plan's changes.
     pub(crate) fn of_plan(plan: &'a Plan) -> Overview<'a> {
         Overview::before_apply(plan, &EMPTY_DOCUMENT)
+    }
+
+    /// Returns the overview of `findings`, the result of [`guesses::remove`].
+    pub(crate) fn with_folded_guesses(self, findings: &'a Plan) -> Overview<'a> {
+        Overview { plan: findings, folds_guesses: true, ..self }
+    }
+
+    pub(crate) fn folded_guesses(&self) -> IndexMap<&'a str, Guesses<'a>> {
+        if self.folds_guesses { guesses::by_cause(&self.document.plan) } else { IndexMap::new() }
+    }
+
+    /// Returns true if a change is listed as destructive. One that rests on a guess or an assumption
+    /// never is.
+    pub(crate) fn is_destructive(
+        &self,
+        play_index: usize,
+        row: &PlannedResult,
+        change: &PlannedChange,
+    ) -> bool {
+        change.destruction().is_some()
+            && row.guess.is_none()
+            && !self.document.assumptions.contains_key(&play_index)
     }
 
     /// Returns the one-line summary.
@@ -141,7 +166,13 @@ impl<'a> Overview<'a> {
         if let Some(last) = counts.last_mut().filter(|_| !hosts.is_empty()) {
             *last += &format!(" on {}", self.describe_hosts(Vec::from_iter(hosts), false));
         }
+        let noun = if counts.is_empty() { "task" } else { "other task" };
         counts.extend(self.document.review.iter().flat_map(review::title_counts));
+        let guessed: IndexSet<_> =
+            self.folded_guesses().into_values().flat_map(|guesses| guesses.tasks).collect();
+        if !guessed.is_empty() {
+            counts.push(format!("{} may be affected", pluralize(guessed.len(), noun)));
+        }
         if counts.is_empty() {
             let files = self.document.review.iter().flat_map(|review| &review.files);
             counts.push(match files.filter(|file| file.status == FileStatus::HasEffects).count() {
@@ -159,7 +190,8 @@ impl<'a> Overview<'a> {
     /// Returns true for a diff that has nothing to report but the files that it has not evaluated.
     pub(crate) fn is_diff_without_findings(&self) -> bool {
         let Some(review) = &self.document.review else { return false };
-        summary_counts(self.plan).is_empty()
+        self.document.is_diff
+            && summary_counts(&self.document.plan).is_empty()
             && self.plan.left.is_empty()
             && self.plan.warnings.is_empty()
             && !self.document.is_rejected()
@@ -216,6 +248,7 @@ impl<'a> Overview<'a> {
     /// Returns the lists of a diff that belong in one part of the report.
     pub(super) fn review_lists(&self, prominence: Prominence) -> Vec<List> {
         let lists = self.document.review.iter().flat_map(review::lists);
+        let lists = guesses::list(self).into_iter().chain(lists);
         lists.filter(|list| list.prominence == prominence).collect()
     }
 
@@ -377,17 +410,13 @@ impl<'a> Overview<'a> {
                 return Vec::new();
             }
             listed.extend(review.hosts.iter().flat_map(|change| &change.hosts).map(String::as_str));
-            listed.extend(
-                review
-                    .removed_commands
-                    .iter()
-                    .flat_map(|command| &command.hosts)
-                    .map(String::as_str),
-            );
+            let entries = review.removed_commands.iter().chain(&review.conditional_removals);
+            listed.extend(entries.flat_map(|entry| &entry.hosts).map(String::as_str));
             listed.extend(
                 review.settings.iter().flat_map(|setting| &setting.hosts).map(String::as_str),
             );
         }
+        listed.extend(self.folded_guesses().into_values().flat_map(|guesses| guesses.hosts));
         listed.extend(self.document.placeholder_hosts.iter().map(String::as_str));
         listed.extend(self.document.role_platforms.keys().map(String::as_str));
         hosts.retain(|host| !listed.contains(*host));

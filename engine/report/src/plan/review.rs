@@ -3,14 +3,18 @@
 use super::text::format_hosts_abbreviated;
 use indexmap::{IndexMap, IndexSet};
 use plan::review::{
-    ChangedFile, FileStatus, HostChange, HostChangeKind, Problem, RemovedCommand, Review, Scope,
-    SettingChange,
+    ChangedFile, Entry, FileStatus, HostChange, HostChangeKind, Problem, Review, Scope,
+    SettingChange, VariableChange,
 };
+use protocol::change::Field;
+use protocol::value::Value;
 use terminal::plural::pluralize;
 
 /// The number of tasks or causes that an item names. The others are counted.
 const MAX_NAMES: usize = 3;
 const MAX_GROUP_NAMES: usize = 10;
+/// The number of changed lines that are shown of a variable. The others are in git's diff.
+const MAX_VARIABLE_LINES: usize = 20;
 const MAX_OLD_PROBLEMS: usize = 5;
 /// The number of files with the same reason that are named.
 const MAX_FILES_PER_ITEM: usize = 10;
@@ -43,7 +47,7 @@ pub(crate) struct Item {
 }
 
 impl Item {
-    fn of(spans: impl IntoIterator<Item = Span>) -> Item {
+    pub(super) fn of(spans: impl IntoIterator<Item = Span>) -> Item {
         Item { spans: spans.into_iter().collect(), details: Vec::new() }
     }
 
@@ -93,6 +97,24 @@ pub(crate) fn lists(review: &Review) -> Vec<List> {
             review.new_problems.iter().map(new_problem_item).collect(),
         ),
         (
+            "undeployed",
+            "Not planned or deployed, although the change affects it",
+            Leading,
+            review.undeployed.iter().map(entry_item).collect(),
+        ),
+        (
+            "conditional-removals",
+            "No longer declared, where its condition held",
+            Normal,
+            review.conditional_removals.iter().map(entry_item).collect(),
+        ),
+        (
+            "variables",
+            "Changed variables whose effects cannot be shown in full",
+            Normal,
+            review.variables.iter().map(variable_item).collect(),
+        ),
+        (
             "inventory",
             "Changes to the inventory",
             Normal,
@@ -102,7 +124,7 @@ pub(crate) fn lists(review: &Review) -> Vec<List> {
             "removed-commands",
             "No longer run",
             Normal,
-            review.removed_commands.iter().map(removed_command_item).collect(),
+            review.removed_commands.iter().map(entry_item).collect(),
         ),
         (
             "settings",
@@ -144,13 +166,20 @@ pub(crate) fn title_counts(review: &Review) -> Vec<String> {
         let changes = review.hosts.iter().filter(|change| change.kind == kind);
         changes.flat_map(|change| &change.hosts).collect::<IndexSet<_>>().len()
     };
+    let left_out = review.undeployed.iter().flat_map(|entry| &entry.hosts).map(String::as_str);
+    let left_out = Vec::from_iter(left_out.collect::<IndexSet<_>>());
+    let not_deployed = format!(" not deployed on {}", format_hosts_abbreviated(&left_out));
+    let variables: IndexSet<&String> = review.variables.iter().map(|it| &it.name).collect();
     let counts = [
         (review.new_problems.len(), "new mistake", ""),
         (hosts(HostChangeKind::Added), "host", " added"),
         (hosts(HostChangeKind::Removed), "host", " removed"),
         (hosts(HostChangeKind::Regrouped), "host", " regrouped"),
         (review.removed_commands.len(), "command", " no longer run"),
+        (review.conditional_removals.len(), "conditional resource", " no longer declared"),
         (review.settings.len(), "setting", " changed"),
+        (variables.len(), "variable", " changed"),
+        (review.undeployed.len(), "change", &not_deployed),
         (unevaluated.len(), "file", " not evaluated"),
         (partial.len(), "file", " partly evaluated"),
     ];
@@ -260,14 +289,29 @@ fn transition_item(name: &str, values: [&Option<String>; 2], hosts: &[String]) -
     ])
 }
 
-fn removed_command_item(command: &RemovedCommand) -> Item {
-    let mut lines = command.description.lines().map(str::to_owned);
-    let item = Item::of([
+fn entry_item(entry: &Entry) -> Item {
+    let mut lines = entry.description.lines().map(str::to_owned);
+    let mut item = Item::of([
         Span::Code(lines.next().unwrap_or_default()),
         Span::Fixed(" on "),
-        hosts_span(&command.hosts),
+        hosts_span(&entry.hosts),
     ]);
+    if let Some(condition) = &entry.condition {
+        item.spans.extend([Span::Fixed(": "), Span::Message(condition.clone())]);
+    }
     Item { details: lines.collect(), ..item }
+}
+
+/// A definition of several lines is shown as a diff.
+fn variable_item(VariableChange { name, before, after, hosts }: &VariableChange) -> Item {
+    let [old, new] = [before, after].map(|text| Value::str(text.as_deref().unwrap_or_default()));
+    let field = Field { name: name.clone(), before: old, after: new, partial: None };
+    let Some(diff) = plan::field_diff(&field) else {
+        return transition_item(name, [before, after], hosts);
+    };
+    let changed = diff.lines().filter(|line| line.starts_with(['+', '-']));
+    let item = Item::of([Span::Code(name.clone()), Span::Fixed(" on "), hosts_span(hosts)]);
+    Item { details: changed.take(MAX_VARIABLE_LINES).map(str::to_owned).collect(), ..item }
 }
 
 fn setting_item(setting: &SettingChange) -> Item {

@@ -28,7 +28,7 @@ use crate::apply::run::Run;
 use crate::apply::run::secret_arguments::with_secrets_marked;
 use crate::declarations::{
     Category, Collector, Declaration, Origin, RecordedResult, UNREADABLE_VARIABLES_KIND,
-    UNRECORDED_FACT,
+    UNRECORDED_FACT, hash_of,
 };
 use crate::vars::HostScope;
 use conditions::UnknownConditions;
@@ -218,13 +218,13 @@ fn add_inputs(ctx: &TaskContext<'_>, scope: &HostScope, declaration: &mut Declar
     origin.when = (!origin.is_hidden).then(|| written::conditions(ctx));
     if declaration.category == Category::Failure {
         origin.text = written::task(ctx, scope);
-    } else if !origin.is_hidden
-        && declaration.attributes.iter().any(|attribute| attribute.is_unknown)
+    } else if declaration.attributes.iter().any(|attribute| attribute.is_unknown)
+        && let Some(template) = source.and_then(|path| written::template(ctx, path))
     {
-        let template = source.and_then(|path| written::template(ctx, path));
-        origin.text.extend(
-            template.map(|text| (plan::review::TEMPLATE_FIELD.to_owned(), text.to_string())),
-        );
+        origin.template_hash = hash_of(&template);
+        if !origin.is_hidden {
+            origin.text.insert(plan::review::TEMPLATE_FIELD.to_owned(), template.to_string());
+        }
     }
 }
 

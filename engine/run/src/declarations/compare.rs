@@ -1,6 +1,7 @@
 //! Compares the declarations of two revisions, and presents the result as a plan.
 
 mod effects;
+mod handlers;
 mod host;
 mod missing_roles;
 mod resource;
@@ -14,7 +15,7 @@ use indexmap::{IndexMap, IndexSet};
 use language::offline::UnevaluatedTask;
 pub use missing_roles::MissingRole;
 use plan::event::{Changed, Status};
-use plan::review::{HostChange, HostChangeKind, RemovedCommand, SettingChange, VariableChange};
+use plan::review::{Entry, HostChange, HostChangeKind, SettingChange, VariableChange};
 use plan::{Plan, PlannedChange, PlannedPlay, PlannedResult, PlannedTask, UndeclaredResources};
 use protocol::change::{Action, PACKAGE_LISTS};
 use protocol::model::resource::ResourceId;
@@ -36,7 +37,9 @@ pub struct Comparison {
     /// The changes to the definitions of variables.
     pub variables: Vec<VariableChange>,
     /// The commands that only the base revision runs.
-    pub removed_commands: Vec<RemovedCommand>,
+    pub removed_commands: Vec<Entry>,
+    /// The resources that only the base revision declares, under a condition that is unknown.
+    pub conditional_removals: Vec<Entry>,
     /// Where the differences come from.
     pub effects: Effects,
     /// The templates and files that the tasks of either revision copy.
@@ -69,9 +72,9 @@ struct TaskKey {
 
 /// Compares the files that two [`Collector`](super::Collector)s have written, from their current
 /// positions. `directories` holds the directory in which both revisions were evaluated, and the
-/// directory to show instead. `is_broken` returns true for a playbook that the new revision loads
-/// only in part, so that its missing resources are not reported as no longer declared. Nor are
-/// those of the hosts that `host_changes` removes, because no apply can prune them, or those of the
+/// directory to show instead. `is_broken` has a function for each revision, which returns true for a
+/// playbook that it loads only in part. Resources that it lacks are then not reported as new, or as
+/// no longer declared. Nor are those of the hosts that `host_changes` removes, because no apply can prune them, or those of the
 /// `unevaluated` tasks that a new condition skips only on a guess.
 ///
 /// # Errors
@@ -80,7 +83,7 @@ pub fn compare(
     base: File,
     head: File,
     directories: (&str, &str),
-    is_broken: impl Fn(&str) -> bool,
+    [is_base_broken, is_broken]: [&dyn Fn(&str) -> bool; 2],
     host_changes: &[HostChange],
     unevaluated: &[UnevaluatedTask],
 ) -> io::Result<Comparison> {
@@ -101,7 +104,6 @@ pub fn compare(
     }
     let mut tasks: IndexMap<TaskKey, (usize, PlannedTask)> = IndexMap::new();
     let mut warnings = IndexSet::new();
-    let mut removed_commands: IndexMap<String, IndexSet<String>> = IndexMap::new();
     let mut settings = settings::SettingChanges::default();
     let mut removed_hosts: HashSet<&String> = HashSet::new();
     for change in host_changes {
@@ -112,7 +114,10 @@ pub fn compare(
     }
     for (number, host) in hosts.iter().enumerate() {
         let host::HostComparison { mut differences, mut removed, untriggered_handlers } =
-            host::compare(host, &mut base, &mut head)?;
+            host::compare(host, &mut base, &mut head, is_base_broken)?;
+        if host_changes.iter().any(|change| change.hosts.contains(host)) {
+            host::excuse_inherited_failures(&mut differences, host, &mut base)?;
+        }
         removed.retain(|old| !is_broken(&old.origin.playbook));
         for task in unevaluated.iter().filter(|task| task.hosts.contains(host)) {
             // Such a task is reported as unknown, unless it has other differences.
@@ -165,16 +170,28 @@ pub fn compare(
         let leaves_nothing = |old: &Declaration| {
             old.action == Action::Run || old.resource.kind_name() == PACKAGE_LISTS
         };
-        for command in removed.extract_if(.., |old| leaves_nothing(old)) {
-            removed_commands
-                .entry(command.shown_resource().to_string())
-                .or_default()
-                .insert(host.clone());
+        let commands = removed.extract_if(.., |old| leaves_nothing(old));
+        comparison.removed_commands.extend(commands.map(|old| Entry {
+            description: old.shown_resource().to_string(),
+            condition: describe_condition(&old),
+            hosts: vec![host.clone()],
+        }));
+        let mut resources = IndexSet::new();
+        for old in &removed {
+            let description = describe_removed(old);
+            match describe_condition(old) {
+                None => _ = resources.insert(description),
+                condition => {
+                    let hosts = vec![host.clone()];
+                    comparison.conditional_removals.push(Entry { description, condition, hosts });
+                }
+            }
         }
-        let resources: IndexSet<String> = removed.iter().map(|old| describe_removed(old)).collect();
-        if !resources.is_empty() {
+        if !removed.is_empty() {
             let ids = removed.iter().map(|old| old.resource.clone()).collect();
             comparison.undeclared.push((host.clone(), ids));
+        }
+        if !resources.is_empty() {
             let resources = resources.into_iter().collect();
             comparison.plan.left.push(UndeclaredResources { host: host.clone(), resources });
         }
@@ -189,12 +206,6 @@ pub fn compare(
     comparison.plan.warnings = warnings.into_iter().collect();
     comparison.settings = settings.finish();
     comparison.variables = variables::compare(&hosts, &base.index, &head.index);
-    comparison.removed_commands.extend(
-        removed_commands.into_iter().map(|(description, hosts)| RemovedCommand {
-            description,
-            hosts: Vec::from_iter(hosts),
-        }),
-    );
     comparison.missing_roles = missing_roles::collect([&base.index, &head.index]);
     comparison.has_same_role_contexts =
         base.index.missing_role_calls == head.index.missing_role_calls;
@@ -275,11 +286,26 @@ fn empty_task(name: &str, module: &str, location: &str) -> PlannedTask {
 fn empty_row(verdict: &Certainty) -> PlannedResult {
     let (status, changed, reason) = match verdict {
         Certainty::Known => (Status::Ok, Changed::Yes, None),
-        Certainty::Unknown(reason) => (Status::Unknown, Changed::Unknown, Some(reason.clone())),
+        Certainty::Unknown(reason) | Certainty::Guess { reason, .. } => {
+            (Status::Unknown, Changed::Unknown, Some(reason.clone()))
+        }
         Certainty::Failed(reason) => (Status::Failed, Changed::No, Some(reason.clone())),
     };
     let failed = status == Status::Failed;
-    PlannedResult { status, changed, failed, reason, delegate: None, changes: Vec::new() }
+    let guess =
+        if let Certainty::Guess { cause, .. } = verdict { Some(cause.clone()) } else { None };
+    PlannedResult { status, changed, failed, reason, guess, delegate: None, changes: Vec::new() }
+}
+
+/// Returns the unknown condition under which a task of the base revision runs.
+fn describe_condition(old: &Declaration) -> Option<String> {
+    // An opaque input has its own identity among its conditions.
+    let is_conditional = old.conditions.len() > usize::from(old.category == Category::Opaque);
+    let reason = old.unknown_reason.as_ref().filter(|_| is_conditional)?;
+    Some(match old.origin.when.as_ref().filter(|when| !when.is_empty()) {
+        Some(when) => format!("only if `{when}`"),
+        None => format!("its task {reason}"),
+    })
 }
 
 /// Returns the warning for an edit to a task that acts only where its result is missing.
@@ -347,10 +373,7 @@ impl Comparison {
             brought_by: None,
             is_private: false,
         };
-        let row = PlannedResult {
-            changes: vec![change],
-            ..empty_row(&Certainty::Unknown(reason.to_owned()))
-        };
+        let row = PlannedResult { changes: vec![change], ..empty_row(&Certainty::guess(reason)) };
         let hosts: Vec<String> = self.plan.hosts().into_iter().map(str::to_owned).collect();
         let mut task = empty_task("project files", kind, name);
         task.hosts = hosts.iter().map(|host| (host.clone(), row.clone())).collect();
@@ -364,9 +387,16 @@ impl Comparison {
     /// `old` is the same task in the base revision.
     pub fn add_unevaluated_task(&mut self, new: &UnevaluatedTask, old: Option<&UnevaluatedTask>) {
         let UnevaluatedTask { name, place: location, hosts, cause, .. } = new;
-        let mut row = empty_row(&Certainty::Unknown(format!("may run, depending on {cause}")));
+        let reason = format!("may run, depending on {cause}");
         let fields = resource::written_fields(old.map(|old| &old.text), &new.text);
         let has_unknown_values = fields.is_empty();
+        // The text of a task with `no_log` is empty, although it may have been edited.
+        let is_guess = has_unknown_values && !new.text.is_empty();
+        let mut row = empty_row(&if is_guess {
+            Certainty::guess(&reason)
+        } else {
+            Certainty::Unknown(reason)
+        });
         if !fields.is_empty() {
             let action = if old.is_some() { Action::Update } else { Action::Run };
             row.changes.push(PlannedChange {
@@ -402,7 +432,8 @@ impl Comparison {
     pub fn has_differences(&self) -> bool {
         self.plan.totals().has_work()
             || self.has_removed_hosts
-            || !self.plan.left.is_empty() || !self.removed_commands.is_empty()
+            || !self.undeclared.is_empty()
+            || !self.removed_commands.is_empty()
             // These two alter nothing in a full apply of this revision.
             || self.settings.iter().any(|setting| !matches!(&*setting.name, "tags" | "notify"))
             || !self.untriggered_handlers.is_empty()

@@ -7,9 +7,9 @@ use super::survey::{FileNote, Survey};
 use super::workspace::{BASE, HEAD, Workspace};
 use indexmap::IndexSet;
 use language::offline::{Cause, CauseKind, FileUse};
-use plan::review::{ChangedFile, FileStatus, HostChange};
+use plan::review::{ChangedFile, FileStatus, HostChange, UNRELATED_FILE};
 use run::declarations::Effect;
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 /// What has become of the changed files.
@@ -18,8 +18,8 @@ pub(super) struct Accounts {
     pub(super) files: Vec<ChangedFile>,
     /// What kept them from being evaluated.
     pub(super) causes: BTreeSet<Cause>,
-    /// The changed variables whose effects the report may not show.
-    pub(super) variables: HashSet<String>,
+    /// The changed variables whose effects the report may not show, each with whether its value is hidden.
+    pub(super) variables: HashMap<String, bool>,
     /// True if a file that was not evaluated may affect the playbooks that were asked for.
     pub(super) may_differ: bool,
     /// The files whose effects the report does not show in full, each with the tags that would select
@@ -208,12 +208,10 @@ pub(super) fn account(
             });
             accounts.may_differ |= reason.is_some() && selects_playbooks;
         }
-        accounts.variables.extend(unexplained_variables(
-            note,
-            &effects,
-            reason.is_some(),
-            &missing_roles,
-        ));
+        let unexplained = unexplained_variables(note, &effects, reason.is_some(), &missing_roles);
+        for (name, is_hidden) in unexplained {
+            *accounts.variables.entry(name).or_default() |= is_hidden;
+        }
         let has_unknown_values = effects.iter().any(|effect| effect.has_unknown_values);
         if reason.is_some() && (selects_playbooks || is_in_scope) || has_unknown_values {
             accounts.gaps.insert(path.clone(), tags);
@@ -225,7 +223,7 @@ pub(super) fn account(
             FileStatus::NotEvaluated
         } else {
             let is_shared = scopes.iter().any(|scope| scope.may_contribute(path, note));
-            let unused = (!is_used).then_some("not part of any playbook");
+            let unused = (!is_used).then_some(UNRELATED_FILE);
             reason = note
                 .has_same_data
                 .then_some("only comments or formatting differ")
@@ -290,13 +288,14 @@ fn describe_idle_task(scopes: &[ComparedScope<'_>], file: &Path) -> Option<Strin
     Some(format!("{} is new or has changed, but no evaluated host runs it", idle.description))
 }
 
-/// Returns the changed variables of a file that its `effects` may not show in full.
+/// Returns the changed variables of a file that its `effects` may not show in full, each with
+/// whether a task that reads it hides its values.
 fn unexplained_variables(
     note: &FileNote,
     effects: &[&Effect],
     is_incomplete: bool,
     missing_roles: &BTreeSet<Cause>,
-) -> Vec<String> {
+) -> Vec<(String, bool)> {
     let mut names = Vec::new();
     for (name, variable) in &note.variables {
         let reads = |effect: &&Effect| {
@@ -308,14 +307,14 @@ fn unexplained_variables(
             own.extend(effects.iter().filter(|effect| effect.inputs.is_empty()));
         }
         let is_unknown = own.iter().any(|effect| {
-            effect.has_unknown_values && effect.missing_role.is_none() || effect.failure.is_some()
+            (effect.has_unknown_values || effect.is_guess) && effect.missing_role.is_none()
+                || effect.failure.is_some()
         });
         let is_shared =
             variable.has_readers && missing_roles.iter().any(|role| role.is_role_of(name));
-        if (is_unknown || is_incomplete && (own.is_empty() || is_shared))
-            && !own.iter().any(|effect| effect.is_hidden)
-        {
-            names.push(name.clone());
+        let is_hidden = own.iter().any(|effect| effect.is_hidden);
+        if is_unknown || is_hidden || is_incomplete && (own.is_empty() || is_shared) {
+            names.push((name.clone(), is_hidden));
         }
     }
     names

@@ -12,7 +12,7 @@ use formats::paths::normalize;
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Kind};
 use plan::document::Base;
-use run::declarations::Snapshot;
+use run::declarations::{Comparison, Snapshot};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ const MAX_NAMED_FILES: usize = 5;
 
 /// What a comparison is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Purpose {
+pub(super) enum Purpose {
     /// The report of `engine diff`.
     Report,
     /// Separating a plan's drift. The plan has printed the warnings, and assumptions would prove nothing.
@@ -79,11 +79,29 @@ impl Revisions {
         self.repository.resolve("HEAD").ok()
     }
 
+    /// Returns the comparison that tells a plan's drift from the changes of its commit.
+    ///
+    /// # Errors
+    /// Also fails if a changed file was not evaluated in full, since it may explain any change.
+    pub(in crate::cli) fn compare_for_drift(
+        &self,
+        request: EvaluationRequest,
+        snapshot: Option<&Snapshot>,
+    ) -> Result<Comparison, Vec<Diagnostic>> {
+        let Outcome { comparison, review, .. } = self.compare(request, snapshot, Purpose::Drift)?;
+        let Some(file) = review.unevaluated_files().next() else { return Ok(comparison) };
+        let reason = file.reason.as_deref().unwrap_or_default();
+        Err(vec![Diagnostic::input(format!(
+            "the effects of `{}` are unknown: {reason}",
+            file.path
+        ))])
+    }
+
     /// Evaluates and compares both revisions.
     ///
     /// # Errors
     /// Fails if the options are invalid for the work tree. Mistakes in a revision are reported instead.
-    pub(in crate::cli) fn compare(
+    pub(super) fn compare(
         &self,
         mut request: EvaluationRequest,
         snapshot: Option<&Snapshot>,

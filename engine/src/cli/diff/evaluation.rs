@@ -81,6 +81,7 @@ pub(in crate::cli) fn evaluate() -> CommandResult {
     stand_ins.stand_for_role_callers = !request.own_roles.is_empty();
     stand_ins.install();
     offline::set_own_roles(std::mem::take(&mut request.own_roles));
+    offline::set_idle_roles(std::mem::take(&mut request.idle_roles));
     if request.assumes_variables {
         offline::assume_project_variables();
     }

@@ -17,8 +17,6 @@ use protocol::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// Each system costs another evaluation. This limits those that no changed file is named after.
-const MAX_GUESSED_SYSTEMS: usize = 2;
 /// An assumption is not tried if it needs more evaluations, each of one playbook with one inventory. It
 /// would multiply the time of a diff that is slow already.
 const MAX_EVALUATIONS: usize = 25;
@@ -28,7 +26,6 @@ const UNGROUPED_PLACEHOLDER: &str = "unknown-host";
 type Evaluated = Result<Outcome, Vec<Diagnostic>>;
 
 /// What to assume in one evaluation.
-#[derive(Default)]
 struct Assumption {
     /// The system whose typical facts every host has.
     system: Option<System>,
@@ -92,16 +89,18 @@ pub(super) fn evaluate(
 }
 
 impl<F: Fn(&mut Workspace<'_>, &mut Survey) -> Evaluated> Fallback<'_, '_, F> {
-    /// Returns the systems that changed files are named after, and then those that the project names.
+    /// Returns the system that the project states, or else those that changed files are named after.
     fn systems(&self) -> Vec<System> {
         if self.workspace.request.snapshot.is_some() {
             return Vec::new();
         }
-        let named = self.gaps.keys().filter_map(|path| System::named_by(path));
-        let platforms = self.survey.platforms.iter().take(MAX_GUESSED_SYSTEMS);
+        let stated = std::env::var(System::VARIABLE).ok().or(self.survey.stated_system.clone());
+        if let Some(text) = stated {
+            return Vec::from_iter(System::parse(&text));
+        }
         let mut seen = BTreeSet::new();
-        let systems = named.chain(platforms.filter_map(|name| System::of_platform(name)));
-        systems.filter(|system| seen.insert(system.release_name())).collect()
+        let named = self.gaps.keys().filter_map(|path| System::named_by(path));
+        named.filter(|system| seen.insert(system.release_name())).collect()
     }
 
     fn tags(&self) -> BTreeSet<String> {
@@ -112,14 +111,10 @@ impl<F: Fn(&mut Workspace<'_>, &mut Survey) -> Evaluated> Fallback<'_, '_, F> {
     fn assume_facts_and_tags(&mut self) {
         let systems = if self.outcome.lacks_facts { self.systems() } else { Vec::new() };
         if systems.is_empty() && !self.tags().is_empty() {
-            self.try_assumption(&Assumption { tags: self.tags(), ..Assumption::default() });
+            self.try_assumption(&Assumption { system: None, tags: self.tags(), hosts: None });
         }
-        for system in systems {
-            self.try_assumption(&Assumption {
-                system: Some(system),
-                tags: self.tags(),
-                hosts: None,
-            });
+        for system in systems.into_iter().map(Some) {
+            self.try_assumption(&Assumption { system, tags: self.tags(), hosts: None });
         }
     }
 

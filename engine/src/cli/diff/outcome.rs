@@ -10,14 +10,15 @@ use indexmap::{IndexMap, IndexSet};
 use language::offline::{Cause, CauseKind};
 use plan::document::Base;
 use plan::review::{self, Review, UnknownCause};
+use protocol::withheld::NOT_SHOWN;
 use run::declarations::Comparison;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 /// How the work tree differs from its base.
-pub(in crate::cli) struct Outcome {
+pub(super) struct Outcome {
     /// The first scope's comparison, with the plans of the others appended.
-    pub(in crate::cli) comparison: Comparison,
+    pub(super) comparison: Comparison,
     pub(super) base: Base,
     pub(super) project: ProjectSummary,
     pub(super) review: Review,
@@ -67,7 +68,6 @@ impl Outcome {
         let (mut new_problems, mut old_problems, mut comparisons) =
             (IndexSet::new(), IndexSet::new(), Vec::new());
         let mut variables: IndexMap<_, Vec<String>> = IndexMap::new();
-        let mut commands: IndexMap<String, Vec<String>> = IndexMap::new();
         for mut scope in scopes {
             let [_, summary] = scope.summaries;
             let relative = |path: &Path| path.strip_prefix(checkout).unwrap_or(path).to_owned();
@@ -84,15 +84,16 @@ impl Outcome {
             new_problems.extend(scope.new_problems);
             old_problems.extend(scope.old_problems);
             review.settings.append(&mut scope.comparison.settings);
-            for command in scope.comparison.removed_commands.drain(..) {
-                commands.entry(command.description).or_default().extend(command.hosts);
-            }
-            for change in scope
-                .comparison
-                .variables
-                .drain(..)
-                .filter(|change| accounts.variables.contains(&change.name))
-            {
+            review.removed_commands.append(&mut scope.comparison.removed_commands);
+            review.conditional_removals.append(&mut scope.comparison.conditional_removals);
+            for mut change in scope.comparison.variables.drain(..) {
+                let Some(is_hidden) = accounts.variables.get(&change.name) else { continue };
+                if *is_hidden {
+                    let after =
+                        if change.before.is_some() { plan::HIDDEN_CHANGE } else { NOT_SHOWN };
+                    change.before = change.before.map(|_| NOT_SHOWN.to_owned());
+                    change.after = change.after.map(|_| after.to_owned());
+                }
                 variables
                     .entry((change.name, change.before, change.after))
                     .or_default()
@@ -103,11 +104,8 @@ impl Outcome {
         review.variables.extend(variables.into_iter().map(|((name, before, after), hosts)| {
             review::VariableChange { name, before, after, hosts }
         }));
-        review.removed_commands.extend(
-            commands
-                .into_iter()
-                .map(|(description, hosts)| review::RemovedCommand { description, hosts }),
-        );
+        review.removed_commands = review::merge_entries(review.removed_commands);
+        review.conditional_removals = review::merge_entries(review.conditional_removals);
         review.new_problems = new_problems.difference(&old_problems).cloned().collect();
         review.old_problems = Vec::from_iter(old_problems);
         let comparison = comparisons.into_iter().reduce(|mut all, mut next| {
@@ -186,6 +184,7 @@ fn describe_scope(compared: &ComparedScope<'_>) -> review::Scope {
         directory: scope.directory.display().to_string(),
         inventory,
         playbook_count: scope.entry_points.len().max(playbooks.len()),
+        play_count: compared.comparison.plan.plays.len(),
         playbooks: playbooks.iter().map(|path| path.display().to_string()).collect(),
     }
 }

@@ -10,7 +10,7 @@ use language::vault::VaultPassword;
 use protocol::protection::Protection;
 use run::declarations::ChangedVariables;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 /// The options with which both revisions are evaluated. It is sent on standard input, because it may
@@ -52,6 +52,8 @@ pub(in crate::cli) struct EvaluationRequest {
     pub(super) reads_only_inventory: bool,
     /// In a repository of roles: their directories, by the names under which they are used.
     pub(super) own_roles: BTreeMap<String, PathBuf>,
+    /// See [`Scope::idle_roles`](super::survey::Scope::idle_roles).
+    pub(super) idle_roles: BTreeSet<PathBuf>,
     /// The facts to assume for every host.
     pub(super) typical_facts: Option<serde_json::Value>,
     /// If set, the process surveys both revisions instead of evaluating one.
@@ -95,6 +97,7 @@ impl EvaluationRequest {
             targets: Vec::new(),
             reads_only_inventory: false,
             own_roles: BTreeMap::new(),
+            idle_roles: BTreeSet::new(),
             typical_facts: None,
             survey: None,
         }

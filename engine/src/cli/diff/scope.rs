@@ -1,5 +1,6 @@
 //! Evaluates and compares both revisions of one scope: some playbooks with one inventory.
 
+use super::mistakes::Broken;
 use super::request::ProjectSummary;
 use super::survey::{Scope, Survey};
 use super::workspace::{BASE, HEAD, Output, Workspace};
@@ -32,6 +33,15 @@ pub(super) struct ComparedScope<'a> {
     pub(super) messages: String,
 }
 
+/// How much of a scope's playbooks is evaluated.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    /// The hosts and roles that the changes can reach.
+    Reach,
+    AllRoles,
+    AllRolesAndHosts,
+}
+
 /// Compares the survey's scopes. Also returns the indexes of those that it has left out.
 ///
 /// The variables of a group reach an inventory without that group only if a task loads their file. If
@@ -50,7 +60,11 @@ pub(super) fn compare_all<'a>(
             left_out.insert(index);
             continue;
         }
-        let result = ComparedScope::new(workspace, survey, scope, base_name)?;
+        let compare = |extent| ComparedScope::new(workspace, survey, scope, extent, base_name);
+        let mut result = compare(Extent::Reach)?;
+        if let Some(extent) = result.needed_extent(survey) {
+            result = compare(extent)?;
+        }
         is_futile = scope.foreign_size.is_some() && result.has_only_unknowns(workspace, survey);
         compared.insert(index, result);
     }
@@ -58,6 +72,20 @@ pub(super) fn compare_all<'a>(
 }
 
 impl<'a> ComparedScope<'a> {
+    /// Returns a wider extent if what was left out may change the meaning of this result.
+    fn needed_extent(&self, survey: &Survey) -> Option<Extent> {
+        let mut targets = self.scope.targets.as_ref()?.iter();
+        let has_failed = !self.new_problems.is_empty() || self.comparison.plan.totals().failed > 0;
+        // Only the other hosts show whether the base revision has the same mistake.
+        if has_failed && !self.host_changes.is_empty() && targets.any(|it| it.hosts.is_some()) {
+            return Some(Extent::AllRolesAndHosts);
+        }
+        // A role that was left out may declare the same resource.
+        let mut effects = self.comparison.effects.keys();
+        (!survey.idle_roles.is_empty() && effects.any(|effect| effect.is_added_or_removed))
+            .then_some(Extent::AllRoles)
+    }
+
     /// Returns true if tasks may load every changed file under a computed name, and no result is known.
     fn has_only_unknowns(&self, workspace: &Workspace<'_>, survey: &Survey) -> bool {
         let is_guessed = |path: &PathBuf| {
@@ -73,10 +101,16 @@ impl<'a> ComparedScope<'a> {
         workspace: &Workspace<'_>,
         survey: &Survey,
         scope: &'a Scope,
+        extent: Extent,
         base_name: &str,
     ) -> io::Result<ComparedScope<'a>> {
-        let mut failures = Vec::new();
-        let [base, head] = evaluate(workspace, scope, &mut failures)?;
+        let (mut failures, mut selected) = (Vec::new(), scope.clone());
+        if extent == Extent::Reach && scope.targets.is_some() {
+            selected.idle_roles.clone_from(&survey.idle_roles);
+        } else if extent == Extent::AllRolesAndHosts {
+            selected.targets.iter_mut().flatten().for_each(|target| target.hosts = None);
+        }
+        let [base, head] = evaluate(workspace, &selected, &mut failures)?;
         let (is_opened, is_base_opened) = (head.summary.is_some(), base.summary.is_some());
         let messages =
             head.messages + if is_opened && !is_base_opened { &base.messages } else { "" };
@@ -94,28 +128,22 @@ impl<'a> ComparedScope<'a> {
             mistakes::partition(&old.findings.mistakes, &new.findings.mistakes);
         new_mistakes.extend(&lost);
 
-        let is_unloaded = |file: &&PathBuf| matches!(new.findings.files.get(*file), Some(FileUse::Partial(cause)) if cause.kind == CauseKind::Mistake);
-        let broken_files =
-            new_mistakes.iter().filter_map(|mistake| mistake.file.as_ref()).filter(is_unloaded);
-        let notes: Vec<_> =
-            broken_files.filter_map(|file| survey.files.get(&resolve(file))).collect();
-        let broken: HashSet<&PathBuf> = notes
-            .iter()
-            .flat_map(|note| &note.playbooks)
-            .chain(failures.iter().map(|(path, _)| path))
-            .collect();
-        // The hosts of a broken inventory may be missing from any play.
-        let is_all_broken = notes.iter().any(|note| note.is_inventory);
-        let is_broken = |playbook: &str| {
-            is_all_broken || !broken.is_empty() && broken.contains(&resolve(Path::new(playbook)))
-        };
+        let failed = failures.iter().map(|(path, _)| path.clone());
+        let broken = Broken::of(&new, &new_mistakes, failed, survey, &resolve);
+        let (repaired, _) = mistakes::partition(&new.findings.mistakes, &old.findings.mistakes);
+        let stopped = old.stopped.iter().filter(|path| !new.stopped.contains(path));
+        let stopped = stopped.map(|path| resolve(path));
+        let mut base_broken = Broken::of(&old, &repaired, stopped, survey, &resolve);
+        base_broken.is_everything |= old.is_unusable() && !new.is_unusable();
+        let [is_base_broken, is_broken] = [&base_broken, &broken]
+            .map(|broken| |playbook: &str| broken.contains(|| resolve(Path::new(playbook))));
         let [copy, checkout] = [workspace.project, workspace.checkout].map(Path::to_string_lossy);
         let mut host_changes = Vec::new();
         let mut old_files =
             old.findings.mistakes.iter().filter_map(|mistake| mistake.file.as_ref());
         let was_broken = old_files
             .any(|file| survey.files.get(&resolve(file)).is_some_and(|note| note.is_inventory));
-        if !is_all_broken && !was_broken {
+        if !broken.is_everything && !was_broken {
             let sources = if new.sources.is_empty() { &old.sources } else { &new.sources };
             let name = |source: &String| resolve(Path::new(source)).display().to_string();
             let inventory = sources.iter().map(name).collect::<Vec<_>>().join(", ");
@@ -127,7 +155,7 @@ impl<'a> ComparedScope<'a> {
             base.declarations,
             head.declarations,
             directories,
-            is_broken,
+            [&is_base_broken, &is_broken],
             &host_changes,
             &unevaluated,
         )?;
@@ -167,9 +195,15 @@ impl<'a> ComparedScope<'a> {
             comparison.add_unevaluated_task(&task, predecessors.max_by_key(shared_parts));
             causes.insert(task.cause);
         }
-        if is_opened && (!is_base_opened || old.is_unusable() && !new.is_unusable()) {
-            let reason = "it cannot be evaluated, so everything is shown as new";
-            comparison.add_unknown("base revision", base_name, reason);
+        if is_opened && !is_base_opened {
+            comparison.plan.warnings.push(format!(
+                "the base revision `{base_name}` cannot be evaluated, so everything is shown as new"
+            ));
+        } else if let Some(mistake) = repaired.first().filter(|_| base_broken.is_anything()) {
+            let Problem { place, summary, .. } = mistakes::to_problem(mistake, workspace.checkout);
+            comparison.plan.warnings.push(format!(
+                "the base revision is broken, so a part of it cannot be compared: `{place}`: {summary}"
+            ));
         }
         add_protection_changes(&mut comparison, &old, &new);
         comparison.plan.warnings.extend(new.findings.assumed_directories.iter().map(|path| {
@@ -239,11 +273,8 @@ format!("assuming that the playbooks use `{}`, although no `ansible.cfg` or link
         comparison.plan.left.iter_mut().map(|left| &mut left.host).for_each(qualify);
         comparison.settings.iter_mut().flat_map(|setting| &mut setting.hosts).for_each(qualify);
         comparison.variables.iter_mut().flat_map(|variable| &mut variable.hosts).for_each(qualify);
-        comparison
-            .removed_commands
-            .iter_mut()
-            .flat_map(|command| &mut command.hosts)
-            .for_each(qualify);
+        let entries = [&mut comparison.removed_commands, &mut comparison.conditional_removals];
+        entries.into_iter().flatten().flat_map(|entry| &mut entry.hosts).for_each(qualify);
         summary.groups.values_mut().flatten().chain(&mut summary.placeholders).for_each(qualify);
         summary.protections =
             summary.protections.drain(..).map(|(host, rules)| (qualified(host), rules)).collect();

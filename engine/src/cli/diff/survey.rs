@@ -2,6 +2,7 @@
 //! inventories they run. It parses both revisions, so it runs in the sandbox.
 
 mod dependencies;
+mod idle_roles;
 mod index;
 mod inline_variables;
 mod inventories;
@@ -14,7 +15,8 @@ mod roles;
 mod syntax;
 mod targets;
 
-use crate::cli::diff::systems::Mentions;
+use crate::cli::diff::System;
+use crate::cli::setup::config::Config;
 use dependencies::RoleUpdate;
 use formats::paths::normalize;
 use index::Index;
@@ -83,8 +85,10 @@ pub(super) struct Survey {
     pub(super) standalone_roles: Vec<StandaloneRole>,
     /// The roles of a repository that has a project. They stand alone if it says nothing about a change.
     pub(super) fallback_roles: Vec<StandaloneRole>,
-    /// The operating systems that the project names, the most frequent first.
-    pub(super) platforms: Vec<String>,
+    /// The setting [`System::KEY`] of the new revision.
+    pub(super) stated_system: Option<String>,
+    /// The directories of the roles whose tasks cannot differ, nor affect any other task.
+    pub(super) idle_roles: BTreeSet<PathBuf>,
 }
 
 impl Survey {
@@ -119,6 +123,8 @@ pub(super) struct Scope {
     pub(super) inventory: [Option<Sources>; 2],
     /// `None` for the playbooks on the command line.
     pub(super) targets: Option<Vec<Target>>,
+    /// The roles whose tasks are left out, relative to the repository.
+    pub(super) idle_roles: BTreeSet<PathBuf>,
     /// All playbooks of the project that are run on their own, relative to the repository.
     pub(super) entry_points: Vec<PathBuf>,
     /// The hosts whose groups or inline variables differ, if those are known.
@@ -198,6 +204,14 @@ impl Revision {
             let root = references::parse(&path, &self.read(&path)?)?;
             Some((path, root))
         })
+    }
+
+    /// Returns the settings of the project in `directory`.
+    fn config(&self, directory: &Path) -> Config {
+        let named = std::env::var_os("ANSIBLE_CONFIG").map(|path| self.locate(Path::new(&path)));
+        let candidates = named.into_iter().flat_map(|path| [path.join("ansible.cfg"), path]);
+        let own = self.root.join(directory).join("ansible.cfg");
+        Config::from_file(candidates.chain([own]).find(|path| path.is_file()))
     }
 
     /// Returns where a path that is meant for the evaluation is now.
@@ -295,7 +309,10 @@ impl SurveyRequest {
         let roles = if is_unspecified { roles::find(self) } else { Vec::new() };
         let (fallback_roles, standalone_roles) =
             if has_project { (roles, Vec::new()) } else { (Vec::new(), roles) };
-        let platforms = self.count_systems().platforms();
+        let stated_system = scopes.iter().find_map(|scope| {
+            self.revisions[1].config(&scope.directory).text(System::VARIABLE, "engine", System::KEY)
+        });
+        let idle_roles = idle_roles::find(self, &index, &files).unwrap_or_default();
         Survey {
             scopes,
             is_discovered,
@@ -303,18 +320,9 @@ impl SurveyRequest {
             plaintexts,
             standalone_roles,
             fallback_roles,
-            platforms,
+            stated_system,
+            idle_roles,
         }
-    }
-
-    fn count_systems(&self) -> Mentions {
-        let (head, mut mentions) = (&self.revisions[1], Mentions::default());
-        for path in head.files.iter().filter(|it| layout::is_yaml(it) && !layout::is_auxiliary(it))
-        {
-            mentions.add(&path.to_string_lossy());
-            mentions.add(&head.read(path).unwrap_or_default());
-        }
-        mentions
     }
 
     /// Adds the changed variables of an inventory file, if it can be read on its own.

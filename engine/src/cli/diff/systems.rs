@@ -2,7 +2,6 @@
 
 use super::survey::StandaloneRole;
 use protocol::value::{Map, Value};
-use std::collections::HashMap;
 use std::path::Path;
 
 /// The name of a platform on Galaxy, and the facts of a current release.
@@ -43,49 +42,9 @@ const PLATFORMS: [Platform; 18] = [
     platform(["OpenBSD", "OpenBSD", "OpenBSD", "7.6", "release", "openbsd_pkg"]),
 ];
 
-/// Counts how often a project's files name each system or its package manager.
-#[derive(Default)]
-pub(super) struct Mentions(HashMap<&'static str, usize>);
-
-impl Mentions {
-    pub(super) fn add(&mut self, text: &str) {
-        for word in text.split(|c: char| !c.is_ascii_alphabetic()).filter(|word| word.len() > 2) {
-            let named = PLATFORMS.iter().find_map(|it| {
-                let mut names =
-                    [it.distribution, it.name, it.family, it.package_manager].into_iter();
-                names.find(|name| name.eq_ignore_ascii_case(word))
-            });
-            if let Some(name) = named.or((word == "yum").then_some("dnf")) {
-                *self.0.entry(name).or_default() += 1;
-            }
-        }
-    }
-
-    /// Returns the most mentioned platform of each mentioned family, starting with the most mentioned
-    /// family. The default is Debian.
-    pub(super) fn platforms(&self) -> Vec<String> {
-        let count = |name: &str| self.0.get(name).copied().unwrap_or_default();
-        // `os_family == "Debian"` is as common among Ubuntu's users as among Debian's.
-        let own =
-            |it: &Platform| if it.distribution == it.family { 0 } else { count(it.distribution) };
-        let mut families: Vec<(usize, &str)> = Vec::new();
-        for family in PLATFORMS.chunk_by(|a, b| a.family == b.family) {
-            let shared = count(family[0].family);
-            let named = family.iter().rev().max_by_key(|it| own(it));
-            let chosen = named.filter(|it| own(it) * 2 > shared).unwrap_or(&family[0]);
-            let total =
-                shared + count(family[0].package_manager) + family.iter().map(own).sum::<usize>();
-            families.extend((total > 0).then_some((total, chosen.name)));
-        }
-        families.sort_by_key(|(total, _)| std::cmp::Reverse(*total));
-        families.extend(families.is_empty().then_some((0, PLATFORMS[0].name)));
-        families.into_iter().map(|(_, name)| name.to_owned()).collect()
-    }
-}
-
 /// The operating system of a host whose facts are assumed.
 #[derive(Clone)]
-pub(super) struct System {
+pub(in crate::cli) struct System {
     platform: &'static Platform,
     /// Set if it is not the platform's current release.
     version: Option<String>,
@@ -94,6 +53,10 @@ pub(super) struct System {
 }
 
 impl System {
+    /// The key in `[engine]` by which a project states its system.
+    pub(in crate::cli) const KEY: &str = "assumed_system";
+    pub(in crate::cli) const VARIABLE: &str = "ENGINE_ASSUMED_SYSTEM";
+
     /// Returns one system for each family that a role supports, or by default Debian and EL, and one
     /// for each other system that a changed file is named after.
     pub(super) fn of(role: &StandaloneRole, changed: &[&Path]) -> Vec<System> {
@@ -122,16 +85,27 @@ impl System {
         systems
     }
 
-    /// Returns the current release of one of [`Mentions::platforms`].
-    pub(super) fn of_platform(name: &str) -> Option<System> {
-        let platform = PLATFORMS.iter().find(|platform| platform.name == name)?;
-        Some(System { platform, version: None, represents_family: true })
+    /// Reads a distribution with an optional version, such as `Ubuntu 24.04`.
+    pub(in crate::cli) fn parse(text: &str) -> Option<System> {
+        let name =
+            text.trim().trim_end_matches(|c: char| c.is_ascii_digit() || c == '.').trim_end();
+        let mut names = PLATFORMS.iter().flat_map(|it| [it.name, it.distribution]);
+        System::named_in(text).filter(|_| names.any(|known| known.eq_ignore_ascii_case(name)))
     }
 
-    /// Returns the system in a name such as `Fedora-43.yml` or `setup-Suse.yml`.
+    /// Returns the distributions that `parse` accepts.
+    pub(in crate::cli) fn names() -> String {
+        PLATFORMS.map(|platform| platform.name).join(", ")
+    }
+
     pub(super) fn named_by(file: &Path) -> Option<System> {
+        System::named_in(file.file_stem()?.to_str()?)
+    }
+
+    /// Returns the system in a name such as `Fedora-43` or `setup-Suse`.
+    fn named_in(name: &str) -> Option<System> {
         let words = |text: &str| format!("-{}-", text.to_lowercase().replace([' ', '_'], "-"));
-        let stem = words(file.file_stem()?.to_str()?);
+        let stem = words(name);
         let names = PLATFORMS.iter().map(|it| (it, it.distribution));
         let mut names =
             names.chain(PLATFORMS.iter().flat_map(|it| [(it, it.name), (it, it.family)]));

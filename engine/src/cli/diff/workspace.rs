@@ -67,6 +67,7 @@ impl Workspace<'_> {
         let is_in_other_only = |path: &Path| !exists(side, path) && exists(HEAD - side, path);
         let mut request = self.request.clone();
         request.inventory = scope.inventory[side].clone().unwrap_or_default();
+        request.idle_roles.clone_from(&scope.idle_roles);
         request.assumes_variables = scope.has_detached_variables;
         if let Some(targets) = targets {
             request.targets =

@@ -3,6 +3,7 @@
 
 use super::config::Config;
 use super::config_file::warn_once;
+use crate::cli::diff::System;
 use language::diagnostic::{Diagnostic, Result};
 use protocol::arguments::closest_match;
 
@@ -18,8 +19,9 @@ enum ValueType {
 }
 
 /// A key's environment variable is its name in capitals, after `VARIABLE_PREFIX`.
-const KEYS: [(&str, ValueType); 12] = [
+const KEYS: [(&str, ValueType); 13] = [
     ("ansible_core_version", ValueType::Other),
+    (System::KEY, ValueType::Other),
     ("builtin_modules", ValueType::Other),
     ("ignore_plugin_errors", ValueType::Boolean),
     ("keep_ledger", ValueType::Boolean),
@@ -51,6 +53,12 @@ impl Config {
                 ValueType::Number => drop(self.number(&variable, SECTION, key)?),
                 ValueType::Other => {}
             }
+        }
+        let system = self.text(System::VARIABLE, SECTION, System::KEY);
+        if let Some(text) = system.filter(|text| System::parse(text).is_none()) {
+            let error = Diagnostic::input(format!("`{}` cannot be `{text}`", System::KEY));
+            let hint = format!("use one of these, with an optional version: {}", System::names());
+            return Err(Box::new(error.hint(hint)));
         }
         self.core_version().map(drop)
     }

@@ -2,39 +2,35 @@
 
 use super::*;
 
-const COMMENT: &str = "diff --format markdown";
 const NO_FINDINGS: &str = "\n<!-- no findings -->\n";
 
-/// Returns the part of a comment that needs no click.
-fn visible(project: &Project) -> String {
-    project.run(0, COMMENT).split("<details>").next().unwrap().to_owned()
-}
-
 #[test]
-fn facts_come_from_the_systems_that_the_project_names() {
+fn facts_come_from_the_system_that_the_project_states() {
     let tasks = "
     - include_vars: 'vars/{{ ansible_distribution }}.yml'
-    - package: {name: '{{ tool }}'}
-    - {yum: {name: git}, when: ansible_distribution == 'Rocky'}
-    - copy: {dest: '/etc/{{ ansible_os_family }}.conf', content: v1}";
+    - package: {name: '{{ tool }}'}";
     let project = repository(&[
         ("site.yaml", &playbook(tasks)),
         ("vars/Ubuntu.yml", "tool: vim"),
-        ("vars/Rocky.yml", "tool: vim"),
+        ("vars/Alpine.yml", "tool: vim"),
     ]);
+    edit(&project, "vars/Ubuntu.yml", "vim", "nano");
+    assert!(visible(&project).contains("Ubuntu 24.04 host:"));
+    edit(&project, "vars/Ubuntu.yml", "nano", "vim");
+    stage(&project, &[("ansible.cfg", "[engine]\nassumed_system = ubuntu 22.04\n")]);
+    commit(&project);
     edit(&project, "vars/Ubuntu.yml", "vim", "nano");
     let comment = visible(&project);
     assert!(
-        comment.contains("Ubuntu 24.04 host:\n\n- **may create** package `nano` on db-1"),
+        comment.contains("Ubuntu 22.04 host:\n\n- **may create** package `nano` on db-1"),
         "{comment}"
     );
+    assert!(!comment.contains("`package vim`"), "{comment}");
     commit(&project);
-    edit(&project, "site.yaml", ".conf", ".ini");
-    let comment = visible(&project);
-    assert!(
-        comment.contains("Rocky 9 host:\n\n- **may create** file `/etc/RedHat.ini`"),
-        "{comment}"
-    );
+    edit(&project, "vars/Alpine.yml", "vim", "nano");
+    assert!(!visible(&project).contains("nano` on"));
+    edit(&project, "ansible.cfg", "ubuntu", "ubunto");
+    assert!(project.run(1, "diff").contains("`assumed_system` cannot be `ubunto 22.04`"));
 }
 
 #[test]

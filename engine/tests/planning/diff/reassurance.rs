@@ -27,7 +27,7 @@ fn a_role_that_no_host_runs_is_evaluated_under_an_assumption() {
     ]);
     edit(&project, "roles/relay/defaults/main.yml", "10", "25");
     let report = project.run(0, "diff");
-    let expected = ["size=25", "on a typical Debian 12 host", "no hosts for its play"];
+    let expected = ["size=25", "on a new host", "no hosts for its play"];
     assert!(expected.iter().all(|text| report.contains(text)), "{report}");
 }
 
@@ -239,8 +239,8 @@ fn what_becomes_unknown_may_still_be_declared() {
     }
     let report = project.run(0, DIFF);
     for expected in [
-        " 2 no longer declared",
-        "  package zsh\n  group shop (on a typical Debian 12 host)\n",
+        " 1 no longer declared",
+        "  package zsh\n\n",
         "user {{ item }}  previously user ann, user bob",
     ] {
         assert!(report.contains(expected), "{report}");
@@ -271,7 +271,8 @@ fn a_result_under_an_assumption_keeps_its_other_conditions() {
     let tasks = "
     - include_vars: '{{ ansible_os_family }}.yml'
     - {copy: {dest: /etc/size, content: '{{ size }}'}, when: ansible_virtualization_role == 'host'}";
-    let project = repository(&[("site.yaml", &playbook(tasks)), ("vars/Debian.yml", "size: s")]);
+    let project =
+        repository(&[("site.yaml", &playbook(tasks)), ("vars/Debian.yml", "size: s"), DEBIAN]);
     edit(&project, "vars/Debian.yml", ": s", ": xl");
     let report = project.run(0, DIFF);
     let expected = "Debian 12 host; may run, depending on ansible_virtualization_role";

@@ -1,6 +1,6 @@
 //! What a diff shows of the tasks and variables whose effects it cannot compute.
 
-use super::{NO_CHANGES, changes, edit, playbook, repository, stable};
+use super::{DEBIAN, NO_CHANGES, changes, edit, playbook, repository, stable};
 
 #[test]
 fn inputs_of_missing_roles_are_shown_with_their_hosts() {
@@ -118,12 +118,10 @@ fn packages_with_unknown_names_stay_declared_while_their_task_does() {
     let project = repository(&[
         ("site.yaml", &playbook(tasks)),
         ("group_vars/db.yaml", "tools: {Debian: [vim]}\n"),
+        DEBIAN,
     ]);
     edit(&project, "group_vars/db.yaml", "vim", "nano");
-    assert_eq!(
-        changes(&project),
-        ["db-1 ? package nano", "db-1 left package vim (on a typical Debian 12 host)"]
-    );
+    assert_eq!(changes(&project), ["db-1 ? package nano"]);
     assert!(project.run(0, "diff --format json").contains("- nano"));
     project.write("site.yaml", playbook(" []"));
     assert_eq!(changes(&project)[0], "db-1 left package {{ tools[ansible_os_family] }}");

@@ -8,8 +8,8 @@ use crate::template::before_2_19::{self, Conversion};
 use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::rewrite::{
     ABORT_PARTIAL_RENDER, BEGIN_EXPRESSION, CHECK_PLACEHOLDERS, END_ASSIGNMENT, END_CONDITION,
-    END_MACRO_DEFINITION, END_OUTPUT, EXPRESSION_MARKER, LAST_KNOWN, SECRET_MARKER, UNKNOWN,
-    UNKNOWN_MARKER,
+    END_ITERABLE, END_MACRO_DEFINITION, END_OUTPUT, EXPRESSION_MARKER, LAST_KNOWN, SECRET_MARKER,
+    UNKNOWN, UNKNOWN_MARKER,
 };
 use crate::template::syntax::{is_template, template_name};
 use crate::template::values::convert::output_text;
@@ -19,6 +19,7 @@ use crate::template::values::taint::{self, Taint, TaintKind};
 use crate::template::values::undefined::Placeholder;
 use crate::yaml::Node;
 use data_encoding::HEXLOWER;
+use minijinja::value::ValueKind;
 use minijinja::{Environment, Error, Value as JinjaValue};
 use protocol::model::text::{Gap, Text};
 use std::cell::RefCell;
@@ -40,6 +41,7 @@ pub(crate) fn register_functions(environment: &mut Environment<'static>) {
     environment.add_function(CHECK_PLACEHOLDERS, check_placeholders);
     environment.add_function(END_MACRO_DEFINITION, end_macro_definition);
     environment.add_function(END_CONDITION, end_condition);
+    environment.add_function(END_ITERABLE, end_iterable);
     environment.add_function(LAST_KNOWN, || LAST_KNOWN_VALUE.replace(JinjaValue::UNDEFINED));
     environment.add_global(UNKNOWN, JinjaValue::from_object(Placeholder { secret: false }));
     environment.add_function(ABORT_PARTIAL_RENDER, || -> Result<bool, Error> {
@@ -110,12 +112,22 @@ fn check_placeholders(value: JinjaValue) -> JinjaValue {
     value
 }
 
-/// Ends an `if` condition or a loop's iterable. Returns true if it depends on an unknown value or a
+/// Ends an `if` condition. Returns true if it depends on an unknown value or a
 /// secret; otherwise stores the value for `LAST_KNOWN`.
 fn end_condition(_: bool, value: JinjaValue) -> bool {
     let is_unknown_or_secret = !matches!(end_tracking(), TaintKind::Clean);
     LAST_KNOWN_VALUE.set(if is_unknown_or_secret { JinjaValue::UNDEFINED } else { value });
     is_unknown_or_secret
+}
+
+/// Ends a loop's iterable, as `end_condition` does.
+fn end_iterable(_: bool, value: JinjaValue) -> bool {
+    // A list evaluates an item when it is read. Outside this expression, an unknown one would make the
+    // whole template unknown.
+    if matches!(value.kind(), ValueKind::Seq | ValueKind::Iterable) {
+        value.try_iter().into_iter().flatten().for_each(drop);
+    }
+    end_condition(true, value)
 }
 
 /// Returns true for a string that contains the marker of a gap.

@@ -72,7 +72,7 @@ pub(super) fn render<'a>(
             add(None, text.clone(), text, false);
         }
         for (number, change) in row.changes.iter().enumerate() {
-            if change.destruction().is_none() && !change.needed {
+            if !overview.is_destructive(play_index, row, change) && !change.needed {
                 let name = if change.name.is_empty() { task_name } else { &change.name };
                 let text = describe(change, name, row, str::to_owned);
                 let without_host =

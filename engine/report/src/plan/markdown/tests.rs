@@ -39,6 +39,7 @@ fn plan(hosts: &[String], diff: &str) -> Plan {
         changed: Changed::Yes,
         failed: false,
         reason: None,
+        guess: None,
         delegate: None,
         changes: vec![change],
     };

@@ -33,6 +33,8 @@ pub struct Effect {
     pub is_added_or_removed: bool,
     /// True if the report cannot show how a value changes, although it is no secret.
     pub has_unknown_values: bool,
+    /// True if nothing known differs.
+    pub is_guess: bool,
     /// True if it is a host's new place in the inventory.
     pub is_host_change: bool,
     /// True for `no_log` and `diff: false`.
@@ -58,6 +60,7 @@ impl Effect {
     pub(super) fn of_difference(difference: &Difference, indexes: [&Index; 2]) -> Effect {
         let mut effect = Effect::of(&difference.declaration, indexes);
         effect.is_added_or_removed = difference.is_added_or_removed;
+        effect.is_guess = difference.certainty.is_guess();
         effect.has_unknown_values |= difference.has_unknown_values;
         if difference.declaration.category == Category::Opaque {
             effect.inputs.extend(difference.change.fields.iter().map(|field| field.name.clone()));

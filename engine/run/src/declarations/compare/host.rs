@@ -1,5 +1,6 @@
 //! Compares what two revisions declare for one host.
 
+use super::handlers::{add_handlers, add_missing_handlers};
 use super::resource::{self, Certainty, Difference, Positioned};
 use crate::declarations::spool::{Header, Reader};
 use crate::declarations::{Attribute, Category, Declaration, UNKNOWN_INCLUDE_KIND};
@@ -12,7 +13,7 @@ use std::collections::HashSet;
 use std::io;
 use std::rc::Rc;
 
-const ONLY_IF_NOTIFIED: &str = "runs only if a task that notifies it changes something";
+const STALE_QUERY: &str = "reads a resource that changes, so later tasks may change too";
 
 /// The position, line number and digest of each declaration of a resource.
 type Lines = Vec<(usize, u32, u128)>;
@@ -29,11 +30,13 @@ pub(super) struct HostComparison {
 }
 
 /// Compares a host's declarations in the `base` and `head` revisions. Declarations are matched by
-/// digest first, so most of them are never loaded.
+/// digest first, so most of them are never loaded. `is_base_broken` returns true for a playbook that
+/// the base revision loads only in part.
 pub(super) fn compare(
     host: &str,
     base: &mut Reader,
     head: &mut Reader,
+    is_base_broken: &dyn Fn(&str) -> bool,
 ) -> io::Result<HostComparison> {
     let (old, new) = (base.host_headers(host), head.host_headers(host));
     let (mut differences, mut removed) = (Vec::new(), Vec::new());
@@ -74,6 +77,12 @@ pub(super) fn compare(
             ..Difference::unknown(&(0, old), "it is no longer used")
         });
     }
+    for new in differences.iter_mut().filter(|it| is_base_broken(&it.declaration.origin.playbook)) {
+        let is_comparable = new.certainty == Certainty::Known && !new.is_added_or_removed;
+        if !is_comparable && !matches!(new.certainty, Certainty::Failed(_)) {
+            new.certainty = Certainty::guess("cannot be compared, because the base is broken");
+        }
+    }
     resolve_triggers(&mut differences);
     add_stale_queries(&mut differences, head, &new)?;
     let untriggered_handlers = add_handlers(&mut differences, head, &new)?;
@@ -86,7 +95,7 @@ fn load(reader: &mut Reader, lines: &Lines) -> io::Result<Vec<Positioned>> {
     lines.iter().map(|(position, number, _)| Ok((*position, reader.load(*number)?))).collect()
 }
 
-fn load_matching(
+pub(super) fn load_matching(
     reader: &mut Reader,
     lines: &[(u32, Header)],
     is_wanted: impl Fn(&Header) -> bool,
@@ -141,7 +150,8 @@ fn pair_replaced_commands(differences: &mut [Difference], removed: &mut Vec<Rc<D
         else {
             continue;
         };
-        difference.is_added_or_removed = false;
+        difference.succeed(&old);
+        let new = &difference.declaration;
         let [before, after] = [&old, new].map(|it| Value::str(&it.shown_resource().name));
         if old.resource.name == new.resource.name {
             continue;
@@ -167,11 +177,11 @@ fn pair_unknown_names(differences: &mut [Difference], removed: &mut Vec<Rc<Decla
                     == (&new.origin.task, new.resource.kind_name(), &new.resource.name, new.action)
         });
         let Some(difference) = successor else { return true };
-        difference.is_added_or_removed = false;
         difference.has_unknown_values = true;
         if difference.certainty == Certainty::Known {
             difference.certainty = Certainty::Unknown("may run on another machine".into());
         }
+        difference.succeed(old);
         let is_unchanged = |name: &str| {
             let mut new = difference.declaration.attributes.iter().filter(|new| new.name == name);
             new.any(|new| {
@@ -207,6 +217,33 @@ fn excuse_old_failures(differences: &mut [Difference], removed: &[Rc<Declaration
             new.certainty = Certainty::Unknown(format!("cannot be evaluated: {error}"));
         }
     }
+}
+
+/// A task that fails on the base revision's hosts is no new failure because another host gets it.
+pub(super) fn excuse_inherited_failures(
+    differences: &mut [Difference],
+    host: &str,
+    base: &mut Reader,
+) -> io::Result<()> {
+    let others: Vec<String> = base.index.hosts.keys().cloned().collect();
+    for new in differences.iter_mut().filter(|new| new.is_added_or_removed) {
+        let Certainty::Failed(error) = &new.certainty else { continue };
+        let general = error.replace(host, "");
+        'search: for other in &others {
+            for (number, _) in base.host_headers(other) {
+                let old = base.load(number)?;
+                if old.error.as_ref().is_some_and(|before| before.replace(other, "") == general)
+                    && old.unknown_reason.is_none()
+                    && is_same_task(&old, &new.declaration)
+                {
+                    let reason = format!("fails, as it does on other hosts of the base: {general}");
+                    new.certainty = Certainty::guess(&reason);
+                    break 'search;
+                }
+            }
+        }
+    }
+    Ok(())
 }
 
 /// If only one revision knows which resources a task names, they may be the same. The old ones are
@@ -262,29 +299,6 @@ fn resolve_triggers(differences: &mut [Difference]) {
     }
 }
 
-/// Adds the notified handlers that only a missing role can have, at `position`.
-fn add_missing_handlers(differences: &mut Vec<Difference>, position: usize) {
-    let mut handlers = IndexMap::new();
-    for difference in differences
-        .iter()
-        .filter(|difference| !matches!(difference.certainty, Certainty::Failed(_)))
-    {
-        let origin = &difference.declaration.origin;
-        for name in &origin.missing_handlers {
-            handlers.entry(name.clone()).or_insert_with(|| origin.clone());
-        }
-    }
-    for (name, origin) in handlers {
-        let unknown_reason = Some("no installed role has this handler".to_owned());
-        let handler = Declaration {
-            origin,
-            unknown_reason,
-            ..Declaration::new(Category::Command, "handler", name)
-        };
-        differences.push(Difference::triggered(&(position, Rc::new(handler))));
-    }
-}
-
 /// Reports the queries that follow a change to the resource that they inspect. Their results, and so
 /// the tasks that depend on them, may differ although the queries themselves do not.
 fn add_stale_queries(
@@ -305,8 +319,9 @@ fn add_stale_queries(
                 "later tasks may change, because they use a result that depends on {} {}",
                 change.kind, change.name
             );
-            outdated
-                .push(Difference { is_triggered: true, ..Difference::unknown(&probe, &reason) });
+            let certainty = Certainty::Guess { reason, cause: STALE_QUERY.to_owned() };
+            let unknown = Difference::unknown(&probe, "");
+            outdated.push(Difference { is_triggered: true, certainty, ..unknown });
         }
     }
     differences.extend(outdated);
@@ -337,74 +352,4 @@ fn reads_changed_resource(probe: &Declaration, difference: &Difference) -> bool 
         "find" => probe.resource.name.split(", ").any(|directory| name.starts_with(directory)),
         _ => is_mentioned(&probe.resource.name),
     }
-}
-
-/// Adds the handlers that the differences notify, and those that differ and may run anyway. Returns
-/// the other handlers that differ.
-fn add_handlers(
-    differences: &mut Vec<Difference>,
-    head: &mut Reader,
-    lines: &[(u32, Header)],
-) -> io::Result<Vec<Difference>> {
-    let mut changed: Vec<Difference> = differences
-        .extract_if(.., |candidate| candidate.declaration.origin.handler.is_some())
-        .collect();
-    // Certain notifications are at the end, and so are handled first.
-    let mut pending: Vec<(bool, (usize, usize))> =
-        differences.iter().flat_map(notifications).collect();
-    let is_wanted = |header: &Header| header.is_handler && header.category != Category::Probe;
-    let mut handlers =
-        if pending.is_empty() { Vec::new() } else { load_matching(head, lines, is_wanted)? };
-    pending.sort_unstable();
-    while let Some((is_certain, (play, number))) = pending.pop() {
-        let is_notified = |(_, handler): &mut Positioned| {
-            (handler.origin.play, handler.origin.handler) == (play, Some(number))
-        };
-        let mut seen = Vec::new();
-        for handler in handlers.extract_if(.., is_notified) {
-            // A handler is evaluated once for each flush.
-            let identity = handler.1.identity();
-            let is_changed =
-                changed.extract_if(.., |other| other.position == handler.0).count() > 0;
-            if seen.contains(&identity) {
-                continue;
-            }
-            seen.push(identity);
-            let mut difference = if is_changed {
-                Difference::added(&handler)
-            } else {
-                Difference::triggered(&handler)
-            };
-            if !is_certain {
-                difference.certainty = Certainty::Unknown(ONLY_IF_NOTIFIED.into());
-            }
-            pending.extend(notifications(&difference));
-            differences.push(difference);
-        }
-        pending.sort_unstable();
-    }
-    // These may affect any task, and so may trigger any handler.
-    let has_unknown_effects = differences.iter().any(|candidate| {
-        matches!(candidate.declaration.category, Category::Opaque | Category::Probe)
-    });
-    let is_untriggered = |handler: &mut Difference| {
-        handler.certainty == Certainty::Known && !handler.is_recurring && !has_unknown_effects
-    };
-    let untriggered = changed.extract_if(.., is_untriggered).collect();
-    for difference in changed {
-        differences.push(Difference {
-            certainty: Certainty::Unknown(ONLY_IF_NOTIFIED.into()),
-            ..difference
-        });
-    }
-    Ok(untriggered)
-}
-
-/// Returns the handlers that a difference notifies, each with whether that is certain.
-fn notifications(difference: &Difference) -> Vec<(bool, (usize, usize))> {
-    if matches!(difference.certainty, Certainty::Failed(_)) {
-        return Vec::new();
-    }
-    let is_certain = difference.certainty == Certainty::Known;
-    difference.notifies.iter().map(|handler| (is_certain, *handler)).collect()
 }

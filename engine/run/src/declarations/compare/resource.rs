@@ -1,6 +1,8 @@
 //! Compares the declarations of one resource in two revisions.
 
-use crate::declarations::{Attribute, Category, Declaration, Origin, UNRECORDED_FACT};
+use crate::declarations::{
+    Attribute, Category, Declaration, Origin, UNREADABLE_VARIABLES_KIND, UNRECORDED_FACT,
+};
 use plan::{PlannedChange, PlannedField};
 use protocol::change::{Action, Field};
 use protocol::kind::{Kind, RECREATED_FIELD};
@@ -42,8 +44,25 @@ pub(super) struct Difference {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) enum Certainty {
     Known,
+    /// Something known differs, but its effect is unknown for this reason.
     Unknown(String),
+    /// Nothing known differs. Many guesses can have one `cause`, such as a changed vault.
+    Guess {
+        reason: String,
+        cause: String,
+    },
     Failed(String),
+}
+
+impl Certainty {
+    /// Returns a guess whose reason is also its cause.
+    pub(super) fn guess(reason: &str) -> Certainty {
+        Certainty::Guess { reason: reason.to_owned(), cause: reason.to_owned() }
+    }
+
+    pub(super) fn is_guess(&self) -> bool {
+        matches!(self, Certainty::Guess { .. })
+    }
 }
 
 impl Difference {
@@ -81,6 +100,13 @@ impl Difference {
             has_unknown_values: false,
         }
     }
+
+    /// Makes an unknown difference a guess if nothing known distinguishes it from its predecessor.
+    pub(super) fn succeed(&mut self, old: &Rc<Declaration>) {
+        self.is_added_or_removed = false;
+        let [old, new] = [old, &self.declaration].map(|it| DeclarationGroup(vec![(0, it.clone())]));
+        self.certainty = new.refine(self.certainty.clone(), &old);
+    }
 }
 
 fn notified_handlers(origin: &Origin) -> impl Iterator<Item = (usize, usize)> {
@@ -94,7 +120,8 @@ pub(super) fn compare(
 ) -> (Vec<Difference>, Vec<Rc<Declaration>>) {
     let mut old: Vec<Option<DeclarationGroup>> =
         group_declarations(old).into_iter().map(Some).collect();
-    let (mut differences, mut unmatched, mut last_match) = (Vec::new(), Vec::new(), 0);
+    let (mut differences, mut last_match) = (Vec::new(), 0);
+    let (mut matched, mut unmatched) = (Vec::new(), Vec::new());
     let mut new = group_declarations(new);
     // If several playbooks have a command or a missing role, the one that did not have it gets the change.
     if new.iter().all(|new| matches!(new.first().category, Category::Command | Category::Opaque)) {
@@ -115,15 +142,22 @@ pub(super) fn compare(
             differences.push(Difference::unknown(&new.0[0], reason));
         }
         last_match = last_match.max(index);
+        matched.push(new);
     }
     let mut old: Vec<DeclarationGroup> = old.into_iter().flatten().collect();
-    for new in unmatched {
+    for new in &unmatched {
         // Of equally similar declarations, the first is taken.
         let scores = old.iter().enumerate().rev();
-        let scores = scores.filter_map(|(index, old)| Some((old.similarity(&new)?, index)));
+        let scores = scores.filter_map(|(index, old)| Some((old.similarity(new)?, index)));
         let counterpart = scores.max_by_key(|(score, _)| *score).map(|(_, index)| index);
         differences.push(new.difference(counterpart.map(|index| old.remove(index)).as_ref()));
     }
+    // A role that ran twice, and now runs once, still declares everything.
+    old.retain(|old| match old.first().category {
+        Category::Command => true,
+        Category::Opaque => matched.is_empty() && unmatched.is_empty(),
+        _ => !matched.iter().any(|new| old.is_same(new)),
+    });
     (differences, old.into_iter().map(|old| old.0[0].1.clone()).collect())
 }
 
@@ -194,6 +228,55 @@ impl DeclarationGroup {
             && other.attributes().all(|attribute| self.has_equal_attribute(attribute))
     }
 
+    /// Makes an unknown change from `old` a guess if nothing known differs.
+    fn refine(&self, certainty: Certainty, old: &DeclarationGroup) -> Certainty {
+        let reason = match certainty {
+            Certainty::Unknown(reason) if self.looks_like(old) => reason,
+            _ => return certainty,
+        };
+        let is_new = |(digest, _): &(&String, &String)| old.causes().all(|(it, _)| it != *digest);
+        // All variables of one file have one cause.
+        let sources = self.causes().filter(is_new).map(|(_, description)| {
+            description.rsplit_once("` from ").map_or(description.as_str(), |(_, source)| source)
+        });
+        let resource = &self.first().resource;
+        let sources = match resource.kind_name() {
+            UNREADABLE_VARIABLES_KIND => BTreeSet::from([resource.name.as_str()]),
+            _ => sources.collect(),
+        };
+        match Vec::from_iter(sources).join(" and ") {
+            // No unknown input has changed, so a value can differ only because of a known one.
+            sources
+                if sources.is_empty()
+                    && !self.attributes().all(|it| old.has_equal_attribute(it)) =>
+            {
+                Certainty::Unknown(reason)
+            }
+            sources if sources.is_empty() => Certainty::guess(&reason),
+            sources => Certainty::Guess { reason, cause: format!("{sources} may differ") },
+        }
+    }
+
+    /// Returns true if this declaration differs from `old` at most in values that cannot be computed.
+    fn looks_like(&self, old: &DeclarationGroup) -> bool {
+        let (before, after) = (old.first(), self.first());
+        let has_look_alike = |group: &DeclarationGroup, attribute: &Attribute| {
+            group.attribute(&attribute.name).is_some_and(|other| {
+                other.has_same_value(attribute)
+                    || other.is_unknown
+                        && attribute.is_unknown
+                        && other.display_value == attribute.display_value
+                        && other.with_expressions == attribute.with_expressions
+            })
+        };
+        let (written, rewritten) = (&before.origin, &after.origin);
+        (written.text_hash, written.template_hash, &written.when, &written.text)
+            == (rewritten.text_hash, rewritten.template_hash, &rewritten.when, &rewritten.text)
+            && (before.action, before.shown_resource()) == (after.action, after.shown_resource())
+            && self.attributes().all(|attribute| has_look_alike(old, attribute))
+            && old.attributes().all(|attribute| has_look_alike(self, attribute))
+    }
+
     /// Returns how much `new` resembles this declaration, or `None` if it is not its successor.
     fn similarity(&self, new: &DeclarationGroup) -> Option<usize> {
         let (old_first, new_first) = (self.first(), new.first());
@@ -216,7 +299,16 @@ impl DeclarationGroup {
         let is_removal = first.action == Action::Delete;
         let kind =
             old.filter(|_| is_removal).map(|old| old.first().resource.kind_name().to_owned());
-        let certainty = self.certainty(old);
+        let certainty = match (self.certainty(old), old) {
+            (certainty, Some(old)) => self.refine(certainty, old),
+            // Nothing is known about the variables of a new source.
+            (Certainty::Unknown(reason), None)
+                if first.resource.kind_name() == UNREADABLE_VARIABLES_KIND =>
+            {
+                Certainty::Guess { reason, cause: format!("{} may differ", first.resource.name) }
+            }
+            (certainty, None) => certainty,
+        };
         let home = self.removed_home(old);
         // The attributes of a resource that was absent, or becomes so, are not worth comparing.
         let old = old.filter(|old| (old.first().action == Action::Delete) == is_removal);

@@ -1,21 +1,20 @@
 //! Adds the results of an assumption to a report.
 
 use crate::cli::diff::outcome::Outcome;
+use plan::PlannedPlay;
 use plan::document::PlanDocument;
 use plan::event::{Changed, Status};
-use plan::review::{ChangedFile, FileStatus, RemovedCommand};
-use plan::{PlannedPlay, PlannedResult, UndeclaredResources};
+use plan::review::{ChangedFile, FileStatus};
 use serde_json::json;
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 
-/// What an evaluation under an assumption has found, and the report did not have.
+/// What an evaluation under an assumption has found, and the report did not have. It has nothing that
+/// is no longer declared, because a playbook that was not evaluated again may still declare it.
 pub(in crate::cli::diff) struct Assumed {
     /// A phrase such as `on a typical Debian 12 host`.
     label: String,
     plays: Vec<PlannedPlay>,
-    left: Vec<UndeclaredResources>,
-    removed_commands: Vec<RemovedCommand>,
     failures: BTreeSet<String>,
     /// The changed files that have effects under the assumption.
     files: Vec<ChangedFile>,
@@ -56,6 +55,9 @@ impl Assumed {
                             task.place
                         ));
                     }
+                    if row.guess.is_some() {
+                        return false;
+                    }
                     // The assumption alone may not be enough for the change to happen.
                     row.reason = Some(match row.reason.as_ref().filter(|_| row.is_unknown()) {
                         Some(condition) => format!("{label}; {condition}"),
@@ -71,29 +73,11 @@ impl Assumed {
             play.tasks.retain(|task| !task.hosts.is_empty());
         }
         plan.plays.retain(|play| !play.tasks.is_empty());
-
-        let listed =
-            report.comparison.plan.left.iter().chain(report.assumed.iter().flat_map(|it| &it.left));
-        let listed: HashSet<&String> = listed.flat_map(|left| &left.resources).collect();
-        for left in &mut plan.left {
-            left.resources.retain(|resource| !listed.contains(resource));
-        }
-        plan.left.retain(|left| !left.resources.is_empty());
-        let (mut files, mut removed_commands) = (found.review.files, found.review.removed_commands);
-        let listed = || {
-            report
-                .assumed
-                .iter()
-                .flat_map(|it| &it.removed_commands)
-                .chain(&report.review.removed_commands)
-        };
-        removed_commands.retain(|new| listed().all(|old| old.description != new.description));
+        let mut files = found.review.files;
         files.retain(|file| file.status == FileStatus::HasEffects);
         Assumed {
             label,
             plays: plan.plays,
-            left: plan.left,
-            removed_commands,
             failures,
             files,
             placeholders: found
@@ -107,10 +91,7 @@ impl Assumed {
     }
 
     pub(super) fn has_findings(&self) -> bool {
-        !(self.plays.is_empty()
-            && self.left.is_empty()
-            && self.removed_commands.is_empty()
-            && self.failures.is_empty())
+        !self.plays.is_empty() || !self.failures.is_empty()
     }
 
     /// Returns true if the assumption has revealed effects of this changed file.
@@ -125,17 +106,9 @@ impl Assumed {
             document.assumptions.insert(plan.plays.len(), self.label.clone());
             plan.plays.push(play);
         }
-        let add_label = |text: &mut String| {
-            let end = text.find('\n').unwrap_or(text.len());
-            text.insert_str(end, &format!(" ({})", self.label.replace('`', "")));
-        };
-        self.left.iter_mut().flat_map(|left| &mut left.resources).for_each(add_label);
-        self.removed_commands.iter_mut().map(|it| &mut it.description).for_each(add_label);
-        plan.left.append(&mut self.left);
         plan.warnings.extend(self.failures);
         document.placeholder_hosts.append(&mut self.placeholders);
         let Some(review) = &mut document.review else { return };
-        review.removed_commands.append(&mut self.removed_commands);
         // Such a file keeps its reason, so it is listed as one that may have more effects.
         for file in review.files.iter_mut().filter(|file| file.status == FileStatus::NotEvaluated) {
             if let Some(found) = self.files.iter().find(|found| found.path == file.path) {
@@ -144,24 +117,19 @@ impl Assumed {
         }
     }
 
-    /// Removes the unknown results that the assumed ones repeat with more detail.
+    /// Removes the unknown results that the assumed ones repeat with more detail. A removal stays,
+    /// because only the report's own results count as destructive.
     fn remove_explained_results(&self, document: &mut PlanDocument) {
         let plan = &mut document.plan;
-        let mut assumed: HashMap<(&str, &str), Vec<&PlannedResult>> = HashMap::new();
-        for task in self.plays.iter().flat_map(|play| &play.tasks) {
-            for (host, row) in &task.hosts {
-                assumed.entry((&task.place, host)).or_default().push(row);
-            }
-        }
+        let tasks = self.plays.iter().flat_map(|play| &play.tasks);
+        let assumed: HashSet<(&String, &String)> =
+            tasks.flat_map(|task| task.hosts.keys().map(|host| (&task.place, host))).collect();
         let own_plays = document.assumptions.keys().next().copied().unwrap_or(plan.plays.len());
         for play in &mut plan.plays[..own_plays] {
             for task in &mut play.tasks {
                 task.hosts.retain(|host, row| {
-                    let Some(rows) = assumed.get(&(&task.place, host)) else { return true };
-                    let is_removal = |row: &PlannedResult| {
-                        row.changes.iter().any(|it| it.destruction().is_some())
-                    };
-                    is_removal(row) && !rows.iter().any(|row| is_removal(row))
+                    !assumed.contains(&(&task.place, host))
+                        || row.changes.iter().any(|change| change.destruction().is_some())
                 });
             }
             play.tasks.retain(|task| !task.hosts.is_empty());

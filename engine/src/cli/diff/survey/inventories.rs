@@ -4,7 +4,6 @@ use super::Revision;
 use super::index::Index;
 use super::layout::{self, extension, names, parent};
 use super::references::{self, entries};
-use crate::cli::setup::config::Config;
 use crate::cli::setup::inventory::inventory_sources;
 use crate::cli::setup::options::InventoryOptions;
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,11 +115,8 @@ fn has_inventory_content(path: &Path, text: &str) -> bool {
 
 /// Returns the sources that the environment or the project's `ansible.cfg` name, if they exist.
 pub(super) fn configured(revision: &Revision, directory: &Path) -> Sources {
+    let sources = inventory_sources(&InventoryOptions::default(), &revision.config(directory));
     let directory = revision.root.join(directory);
-    let named = std::env::var_os("ANSIBLE_CONFIG").map(|path| revision.locate(Path::new(&path)));
-    let candidates = named.into_iter().flat_map(|path| [path.join("ansible.cfg"), path]);
-    let file = candidates.chain([directory.join("ansible.cfg")]).find(|path| path.is_file());
-    let sources = inventory_sources(&InventoryOptions::default(), &Config::from_file(file));
     let paths = sources.iter().map(|source| revision.locate(&directory.join(source)));
     let paths = paths.filter(|path| path.exists() && language::confinement::may_read(path));
     let relative =

@@ -83,8 +83,10 @@ pub(crate) const END_OUTPUT: &str = "__engine__end_gaps";
 pub(crate) const END_ASSIGNMENT: &str = "__engine__end_assignment";
 /// Marks the current expression as unknown if a value is or contains a placeholder.
 pub(crate) const CHECK_PLACEHOLDERS: &str = "__engine__check_gaps";
-/// Ends a condition or a loop's iterable, and returns true if it is unknown.
+/// Ends a condition, and returns true if it is unknown.
 pub(crate) const END_CONDITION: &str = "__engine__end_condition";
+/// Like `END_CONDITION`, for what a loop iterates over.
+pub(crate) const END_ITERABLE: &str = "__engine__end_iterable";
 /// Returns the value of that condition or iterable, if it is known.
 pub(crate) const LAST_KNOWN: &str = "__engine__last_known";
 /// The placeholder for an unknown value.

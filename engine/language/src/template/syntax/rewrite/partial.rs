@@ -10,8 +10,8 @@
 use super::names::{EXPRESSION_MARKER, UNKNOWN_MARKER};
 use super::{
     ABORT_PARTIAL_RENDER, BEGIN_EXPRESSION, Block, CHECK_PLACEHOLDERS, END_ASSIGNMENT,
-    END_CONDITION, END_MACRO_DEFINITION, END_OUTPUT, Edit, LAST_KNOWN, Rewriter, UNKNOWN, end,
-    start,
+    END_CONDITION, END_ITERABLE, END_MACRO_DEFINITION, END_OUTPUT, Edit, LAST_KNOWN, Rewriter,
+    UNKNOWN, end, start,
 };
 use crate::template::syntax::walk::{Visit, walk_expr, walk_stmt};
 use data_encoding::HEXLOWER;
@@ -426,7 +426,7 @@ impl<'s> Rewriter<'s> {
         let target = source[keyword..to].trim_start_matches("for").trim().to_owned();
         let (open, text, close) = self.skipped_body(tag, f.body.iter().chain(&f.else_body), source);
         self.edits.push(Edit { start: keyword, end: from, rank: 2, order: 0, text: "if".into() });
-        self.open_tracking_call(END_CONDITION, from);
+        self.open_tracking_call(END_ITERABLE, from);
         let at = self.end_with_parentheses(&f.iter);
         let header = self
             .filtered_loop_variable(f)
