@@ -10,6 +10,9 @@ inputs:
   deploy:
     description: What is deployed, as the arguments that `engine diff` and `engine plan` share, such as `-i inventories/prod web.yml db.yml`. Bash evaluates them
     default: ""
+  deploy-file:
+    description: A committed file with such arguments, if it exists. Unlike a repository variable, it also reaches the jobs of forks
+    default: ""
   commit:
     description: Full ID of the commit that a maintainer has named in a manual run, for `approval` and for `plan` with `pull-request`
     default: ""
@@ -183,7 +186,7 @@ runs:
         COMMAND: ${{ inputs.command }}
         REQUIREMENTS: ${{ inputs.requirements }}
         XDG_CACHE_HOME: ${{ runner.temp }}/engine-downloads
-      run: bash "$GITHUB_ACTION_PATH/action/requirements.sh"
+      run: bash "$GITHUB_ACTION_PATH/action/run.sh" install
     - name: Save requirements
       if: inputs.cache == 'true' && steps.requirements.outputs.has-downloads == 'true' && steps.requirements-cache.outputs.cache-hit != 'true'
       uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
@@ -213,13 +216,14 @@ runs:
         PLAYBOOK: ${{ inputs.playbook }}
         BASE: ${{ inputs.base }}
         DEPLOY: ${{ inputs.deploy }}
+        DEPLOY_FILE: ${{ inputs.deploy-file }}
         IS_LIVE: ${{ inputs.pull-request != '' }}
         SNAPSHOT: ${{ steps.snapshot.outputs.file || inputs.snapshot }}
         ALLOW_UNREACHABLE: ${{ inputs.allow-unreachable }}
         ARGUMENTS: ${{ inputs.arguments }}
         PLAN: ${{ inputs.plan }}
         REPORT: ${{ steps.prepare.outputs.report }}
-      run: bash "$GITHUB_ACTION_PATH/action/plan.sh"
+      run: exec bash "$GITHUB_ACTION_PATH/action/run.sh" "$COMMAND"
     - name: Apply
       id: apply
       if: inputs.command == 'apply'
@@ -228,9 +232,10 @@ runs:
       env:
         ARGUMENTS: ${{ inputs.arguments }}
         DEPLOY: ${{ inputs.deploy }}
+        DEPLOY_FILE: ${{ inputs.deploy-file }}
         PLAN: ${{ inputs.plan }}
         REPORT: ${{ steps.prepare.outputs.report }}
-      run: bash "$GITHUB_ACTION_PATH/action/apply.sh"
+      run: exec bash "$GITHUB_ACTION_PATH/action/run.sh" apply
     - name: Upload
       id: upload
       if: ${{ !cancelled() && inputs.artifact == 'true' && steps.plan.outputs.exit-code != '' }}

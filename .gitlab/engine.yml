@@ -36,89 +36,16 @@
     cd "$ENGINE_DIRECTORY" || exit
     # Docker runners make the checkout world-writable, and ansible.cfg is then read only if it is named.
     if [ -f ansible.cfg ]; then export ANSIBLE_CONFIG="${ANSIBLE_CONFIG:-./ansible.cfg}"; fi
-    if [ -z "$ENGINE_INVENTORY$ENGINE_DEPLOY" ] && [ -e hosts.yaml ]; then ENGINE_INVENTORY=hosts.yaml; fi
-
-    # Prints the tracked requirements files, except those of roles, collections and tests. Playbooks and other tools' files can have such names too.
-    find_requirements() {
-      git -c core.quotePath=false ls-files '*requirements*.yml' '*requirements*.yaml' |
-        grep -E 'requirements[^/]*$' | grep -vE '(^|/)(\.[^/]*|roles/[^/]*|ansible_collections|tasks|molecule|tests?|examples?|docs)/' |
-        while IFS= read -r file; do
-          if grep -qsE '^(roles:|collections:| *- +(src|name):)' "./$file" &&
-            ! grep -qE '^[- ]*(hosts|[a-z.]*import_playbook|dependencies):' "./$file"; then
-            printf '%s\n' "$file"
-          fi
-        done
-    }
-
-    other_requirements=''
-    if [ "$ENGINE_REQUIREMENTS" = auto ]; then
-      other_requirements=$(find_requirements | grep -vxE '(roles/|collections/)?requirements\.ya?ml' || true)
-      ENGINE_REQUIREMENTS=$(ls requirements.y*ml roles/requirements.y*ml collections/requirements.y*ml 2>/dev/null || true)
-    fi
     eval "set -- $ENGINE_ARGUMENTS"
+    deploy=$(eval "printf '%s\n' $ENGINE_DEPLOY")
 
-    # Prints each line that is not empty, with a prefix.
-    lines() { # PREFIX TEXT
-      printf '%s\n' "$2" | sed -e '/^$/d' -e "s/^/$1/"
-    }
-
-    # Runs engine with the lines of a text as its first arguments.
-    engine_with() ( # COMMAND TEXT [ARGUMENT...]
-      command=$1 text=$2
+    # Runs a job, which writes plan.md and plan.html.
+    engine_ci() { # JOB REPORT_DIRECTORY [ARGUMENT...]
+      name=$1 directory=$2
       shift 2
-      set -f
-      IFS='
-    '
-      # shellcheck disable=SC2086 # It is split into lines.
-      engine "$command" $text "$@"
-    )
-
-    # One private role must not prevent the report. Unlike `engine install`, this adds no lock file, and keeps the installed versions.
-    try_install() { # FILE
-      engine galaxy install --ignore-errors -r "$1" </dev/null || echo "warning: some requirements are not installed"
+      rm -rf "$directory" && mkdir "$directory" &&
+        engine ci "$name" --report="$directory" --max-bytes=800000 --deploy="$deploy" --inventory="$ENGINE_INVENTORY" --playbook="$ENGINE_PLAYBOOK" "$@"
     }
-
-    # True if a diff's JSON lists only changed files that no playbook uses, such as a README.
-    is_unrelated() { # FILE
-      awk '
-        /^    "/ { in_files = $1 == "\"files\":"; has_files += in_files }
-        in_files && /^        "path":/ { related++ }
-        in_files && /^        "reason": "not part of any playbook"/ { related-- }
-        END { exit related || !has_files }
-      ' "$1"
-    }
-
-    # Exit code 4 is only a warning for these jobs, which would hide a runner that reaches no host.
-    exit_after_plan() { # CODE PLAN
-      if [ "$1" = 4 ] && jq -e '.totals.unreachable >= ([.plays[].hosts[]] | unique | length)' "$2" >/dev/null; then
-        echo "error: no host is reachable from this runner"
-        exit 1
-      fi
-      exit "$1"
-    }
-
-    # Prints the uses of one option in ENGINE_DEPLOY, one word per line.
-    deploy_option() ( # SHORT LONG
-      short=$1 long=$2 previous=''
-      eval "set -- $ENGINE_DEPLOY"
-      for word; do
-        case $previous in "$short" | "$long") printf '%s\n' "$previous" "$word" ;; esac
-        case $word in "$short"?* | "$long"=*) printf '%s\n' "$word" ;; esac
-        previous=$word
-      done
-    )
-
-    inventories=$(lines --inventory= "$ENGINE_INVENTORY" && deploy_option -i --inventory)
-    sources=$(lines --inventory= "$ENGINE_INVENTORY" && eval "printf '%s\n' $ENGINE_DEPLOY" && lines '' "$ENGINE_PLAYBOOK")
-
-.engine-requirements:
-  script: &engine-requirements |
-    if [ -n "$ENGINE_REQUIREMENTS" ]; then
-      engine_with install "$(lines --requirements= "$ENGINE_REQUIREMENTS")"
-    elif [ -n "$other_requirements" ] && engine_with install "$(lines --requirements= "$other_requirements")"; then
-      other_requirements=''
-    fi
-    lines '' "$other_requirements" | while IFS= read -r file; do try_install "$file"; done
 
 # These functions need `token` and `work`.
 .engine-note-functions:
@@ -230,16 +157,7 @@
   script:
     - *engine-setup
     - &engine-diff |
-      lines '' "$ENGINE_REQUIREMENTS" | while read -r file; do try_install "$file"; done
-      lines '' "$other_requirements" | while IFS= read -r file; do (
-        # A diff uses each playbook's nearest ansible.cfg, which can set where roles are installed.
-        directory=$(dirname "./$file")
-        file=$PWD/$file
-        until [ "$directory" = . ] || [ -f "$directory/ansible.cfg" ]; do directory=$(dirname "$directory"); done
-        cd "$directory" || exit
-        [ "$directory" = . ] || export ANSIBLE_CONFIG=./ansible.cfg
-        try_install "$file"
-      ); done
+      engine ci install --for-diff -- "$ENGINE_REQUIREMENTS"
       # The first variable is set only if the checkout is the result of merging into that commit.
       base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
       if curl -fsSL --retry 4 -H "JOB-TOKEN: $CI_JOB_TOKEN" -o "$work/snapshot.json" "$snapshot_url"; then
@@ -247,14 +165,9 @@
       else
         echo "warning: no snapshot is available, so more results are unknown"
       fi
-      rm -rf "$report" && mkdir "$report"
-      echo "${CI_MERGE_REQUEST_SOURCE_BRANCH_SHA:-$CI_COMMIT_SHA}" >"$report/commit"
       code=0
-      # `--affected` would exclude the deployed playbooks.
-      if [ -n "$ENGINE_DEPLOY" ] && [ "${1:-}" = --affected ]; then shift; fi
-      engine_with diff "$sources" --base "$base" --report "markdown=$report/plan.md" --report "html=$report/plan.html" \
-        --report "json=$work/diff.json" "$@" || code=$?
-      if [ $code = 0 ] && is_unrelated "$work/diff.json"; then echo true >"$report/unrelated"; fi
+      engine_ci diff "$report" --base="$base" -- "$@" || code=$?
+      echo "${CI_MERGE_REQUEST_SOURCE_BRANCH_SHA:-$CI_COMMIT_SHA}" >"$report/commit"
     - '[ $code = 0 ] || exit $code'
   artifacts:
     when: always
@@ -405,39 +318,19 @@
         git submodule -q update --init --recursive
       fi
     - *engine-setup
-    - *engine-requirements
+    - engine ci install -- "$ENGINE_REQUIREMENTS"
     - |
-      rm -rf "$report" && mkdir "$report"
       code=0
-      if engine_with diff "$inventories" --affected --format json --base "$CI_COMMIT_SHA" \
-        --report "markdown=$work/diff.md" --max-bytes 200000 >"$work/diff.json" && is_unrelated "$work/diff.json"; then
-        echo "No Ansible content changed, so there is nothing to plan."
-        unrelated=true
-      else
-        engine_with plan "$sources" --base "$CI_COMMIT_SHA" --out "$work/plan.json" "$@" || code=$?
-      fi
+      engine_ci plan "$report" --live --base="$CI_COMMIT_SHA" --plan="$work/plan.json" -- "$@" || code=$?
       printf '%s\n' '### No live plan for this commit' '' "The job's log shows why." >"$work/report"
-      if [ -f "$work/plan.json" ]; then
-        engine show "$work/plan.json" --format html >"$report/plan.html"
-        {
-          printf '%s\n\n' '**Live plan** of the approved commit, merged into the default branch. A new push needs a new approval.'
-          engine show "$work/plan.json" --format markdown | sed '1{/^<!-- engine plan -->$/d;}'
-          # A branch chooses these names, so unusual characters are replaced.
-          jq -rs '((.[1].command.playbooks // []) - .[0].command.playbooks)[:20] | select(length > 0)
-            | "\n**Not planned or deployed,** although the change affects them: " + (map("`\(gsub("[^\\w ./-]"; "?"))`") | join(" "))' \
-            "$work/plan.json" "$work/diff.json"
-          if [ -s "$work/diff.md" ]; then
-            printf '\n%s\n\n%s\n\n%s\n' '<details><summary>What the merge request itself changes</summary>' \
-              "$(sed '1{/^<!-- engine plan -->$/d;}' "$work/diff.md")" '</details>'
-          fi
-        } >"$work/report"
-      fi
+      [ ! -s "$report/plan.md" ] || cp "$report/plan.md" "$work/report"
+      [ ! -f "$report/unrelated" ] || unrelated=true
       stage='live plan of' job=$CI_JOB_ID job_url=$CI_JOB_URL
       find_user
       find_merge_request "$iid"
       find_note
       [ "$sha" != "$ENGINE_APPROVED_COMMIT" ] || is_superseded || write_note
-      [ $code = 0 ] || exit_after_plan $code "$work/plan.json"
+      [ $code = 0 ] || exit $code
   artifacts:
     when: always
     paths: [engine-report/]
@@ -457,13 +350,8 @@
     exit_codes: [4]
   script:
     - *engine-setup
-    - *engine-requirements
-    - |
-      rm -rf "$report" && mkdir "$report"
-      code=0
-      engine_with plan "$sources" --base-last-applied --out "$report/plan.json" "$@" || code=$?
-      [ ! -f "$report/plan.json" ] || engine show "$report/plan.json" --format html >"$report/plan.html"
-      [ $code = 0 ] || exit_after_plan $code "$report/plan.json"
+    - engine ci install -- "$ENGINE_REQUIREMENTS"
+    - engine_ci plan "$report" --plan="$report/plan.json" -- --base-last-applied "$@"
   artifacts:
     when: always
     paths: [engine-report/]
@@ -481,59 +369,12 @@
   resource_group: engine-apply-$ENGINE_ENVIRONMENT
   script:
     - *engine-setup
-    - *engine-requirements
+    - engine ci install -- "$ENGINE_REQUIREMENTS"
     - *engine-note-functions
     - |
-      max_commits=50
-      max_output_bytes=30000
-      visible_lines=30
-
-      # Hides the values of environment variables, because GitLab masks them in logs but not in notes.
-      mask() {
-        awk '
-          BEGIN {
-            for (name in ENVIRON) {
-              is_public = name ~ /^(CI_.*|GITLAB_.*|ENGINE_(ENVIRONMENT|DIRECTORY|INVENTORY|PLAYBOOK)|HOME|LANG|LOGNAME|PWD|SHELL|USER)$/
-              if (is_public && name !~ /TOKEN|PASS|SECRET|KEY/) continue
-              count = split(ENVIRON[name], lines, /[\r\n]/)
-              for (i = 1; i <= count; i++) if (length(lines[i]) >= 6) secrets[lines[i]]
-            }
-          }
-          {
-            masked = $0
-            for (secret in secrets) for (start = 0; (found = index(substr($0, start + 1), secret)) > 0;) {
-              start += found
-              cover = secret
-              gsub(/./, "\001", cover)
-              masked = substr(masked, 1, start - 1) cover substr(masked, start + length(secret))
-            }
-            gsub(/\001+/, "***", masked)
-            print masked
-          }'
-      }
-
-      # Prints text as indented code, which no line can end. All but the last lines are folded.
-      quote() {
-        tail -c $max_output_bytes | awk -v visible=$visible_lines '
-          { lines[NR] = $0 }
-          END {
-            if (NR > visible) print "<details><summary>Earlier output</summary>\n"
-            for (i = 1; i <= NR; i++) print "    " lines[i] (i == NR - visible ? "\n\n</details>\n" : "")
-          }'
-      }
-
       post_result() {
-        case $code in
-          0) title=$(jq -r '"Applied " + (.command.playbooks | map("`\(gsub("[^\\w ./-]"; "?"))`") | join(" "))' "$work/plan.json") ;;
-          3) title='Not fully applied: a task failed' ;;
-          4) title='Not fully applied: a host was unreachable or locked' ;;
-          5) title='Not fully applied: the plan is stale' ;;
-          6) title='Not fully applied: a rule refused a change' ;;
-          *) title="The apply failed with exit code $code" ;;
-        esac
-        { printf '%s\n\n' "### $title" && tr -d '\000\r' <"$work/output" | (export LC_ALL=C && mask) | quote; } >"$work/report"
-        # One apply can deploy several merges: all those since the plan's base.
-        commits=$(git rev-list --first-parent --max-count=$max_commits "$(jq -r '.base.commit // "HEAD"' "$work/plan.json")..HEAD") || return
+        cp "$work/apply/plan.md" "$work/report" || return
+        commits=$(sed -n 's/^commits=//p' "$work/outputs")
         for commit in ${commits:-$CI_COMMIT_SHA}; do
           list "$project/repository/commits/$commit/merge_requests?per_page=100" || return
         done >"$work/merge-requests"
@@ -548,14 +389,13 @@
     - |
       # engine refuses a plan that another user owns or can write, which is how runners may extract artifacts.
       (umask 077 && cat "$report/plan.json" >"$work/plan.json")
-      echo 0 >"$work/code"
-      # A saved plan stores all that is deployed, except for extra variables.
-      { engine_with apply "$(deploy_option -e --extra-vars)" --yes "$work/plan.json" "$@" 2>&1 || echo $? >"$work/code"; } | tee "$work/output"
-      code=$(cat "$work/code")
+      : >"$work/outputs"
+      code=0
+      engine_ci apply "$work/apply" --plan="$work/plan.json" --outputs="$work/outputs" -- "$@" || code=$?
       token=${ENGINE_NOTES_TOKEN:-${ENGINE_REVIEW_TOKEN:-}}
       [ -z "$token" ] || post_result || echo "warning: cannot post the result"
       # An unreachable host (exit code 4) fails the job, but the other hosts are still recorded.
       [ "$code" = 0 ] || [ "$code" = 4 ] || exit "$code"
-      engine_with plan "$sources" --record "$work/snapshot.json" "$@" || [ $? = 4 ]
+      engine_ci plan "$work/after" --plan="$work/after.json" --allow-unreachable -- --record "$work/snapshot.json" "$@"
       curl -fsS --retry 4 -H "JOB-TOKEN: $CI_JOB_TOKEN" --upload-file "$work/snapshot.json" "$snapshot_url"
       [ "$code" = 0 ] || exit "$code"

@@ -31,7 +31,6 @@ comment() {
   if [ -s "$REPORT/unrelated" ]; then
     echo '### No Ansible content changed'
   elif [ -s "$REPORT/plan.md" ] && [ "$(wc -c <"$REPORT/plan.md")" -le $MAX_REPORT_BYTES ]; then
-    if [ "$STAGE" = 'live plan' ]; then printf '%s\n\n' '**Live plan** of the approved commit, merged into the default branch. A new push needs a new approval.'; fi
     sed '1{/^<!-- engine plan -->$/d;}' "$REPORT/plan.md"
   elif [ "$STAGE" = apply ]; then
     printf '%s\n' '### The apply did not start' '' "The workflow run's log shows why."

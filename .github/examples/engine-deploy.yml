@@ -37,7 +37,7 @@ jobs:
           echo "$KNOWN_HOSTS" >>~/.ssh/known_hosts
       - uses: OWNER/engine/.github@COMMIT
         with:
-          deploy: ${{ vars.ENGINE_DEPLOY }}
+          deploy-file: .github/engine-deploy
           environment: production
           requirements: auto
           cache: true
@@ -99,7 +99,7 @@ jobs:
       - uses: OWNER/engine/.github@COMMIT
         with:
           command: apply
-          deploy: ${{ vars.ENGINE_DEPLOY }}
+          deploy-file: .github/engine-deploy
           environment: production
           requirements: auto
           cache: true
@@ -111,7 +111,7 @@ jobs:
         if: ${{ !cancelled() && steps.ssh.outcome == 'success' }}
         uses: OWNER/engine/.github@COMMIT
         with:
-          deploy: ${{ vars.ENGINE_DEPLOY }}
+          deploy-file: .github/engine-deploy
           allow-unreachable: true
           artifact: false
           plan: ${{ runner.temp }}/after.json

@@ -24,8 +24,8 @@ jobs:
       - uses: OWNER/engine/.github@COMMIT
         with:
           command: ${{ github.event_name == 'push' && 'install' || 'diff' }}
-          deploy: ${{ vars.ENGINE_DEPLOY }}
-          arguments: ${{ vars.ENGINE_DEPLOY == '' && '--affected' || '' }}
+          deploy-file: .github/engine-deploy
+          arguments: --affected
           environment: production
           requirements: auto
           cache: true

@@ -46,7 +46,7 @@ jobs:
         with:
           pull-request: ${{ steps.approval.outputs.pull-request }}
           commit: ${{ steps.approval.outputs.commit }}
-          deploy: ${{ vars.ENGINE_DEPLOY }}
+          deploy-file: .github/engine-deploy
           environment: production
           requirements: auto
           cache: true

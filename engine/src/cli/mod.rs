@@ -3,6 +3,7 @@
 mod ansible;
 mod apply;
 mod bus;
+mod ci;
 mod completion;
 mod confirm;
 mod destroy;
@@ -109,6 +110,8 @@ enum Command {
         #[arg(long)]
         markdown: bool,
     },
+    #[command(hide = true)]
+    Ci(ci::Ci),
     /// Evaluate one revision in a sandbox, for `engine diff`
     #[command(hide = true)]
     Evaluate,
@@ -193,7 +196,7 @@ pub fn main() -> ExitCode {
         Command::Apply(command) => !command.may_change_hosts(),
         Command::Undo(command) => !command.may_change_hosts(),
         Command::Destroy(command) => !command.may_change_hosts(),
-        Command::Enroll(_) => false,
+        Command::Ci(_) | Command::Enroll(_) => false,
         Command::Test(_) => false,
         Command::Machines(command) => command.only_prints(),
         _ => true,
@@ -202,6 +205,7 @@ pub fn main() -> ExitCode {
         Command::Plan(command) => command.run(),
         Command::Diff(command) => command.run(),
         Command::Snapshot(command) => command.run(),
+        Command::Ci(command) => command.run(),
         Command::Evaluate => diff::evaluate(),
         Command::Apply(command) => command.run(),
         Command::Undo(command) => command.run(),

@@ -5,13 +5,17 @@
 use super::escape::{escape_controls, escape_json};
 use super::paint::Paint;
 use super::wrap;
+use language::locks::lock;
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::os::fd::BorrowedFd;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, OnceLock};
 
 /// The first error in writing to stdout.
 static STDOUT_ERROR: OnceLock<String> = OnceLock::new();
+
+/// What has been printed during [`with_copy`].
+static COPY: Mutex<Option<Vec<u8>>> = Mutex::new(None);
 
 /// Whether stdout was closed at startup. Rust reopens it as `/dev/null` before `main`, which would
 /// silently discard all output.
@@ -29,6 +33,19 @@ extern "C" fn record_whether_stdout_is_closed() {
 #[cfg_attr(target_os = "macos", unsafe(link_section = "__DATA,__mod_init_func"))]
 #[used]
 static CHECK_STDOUT_AT_STARTUP: extern "C" fn() = record_whether_stdout_is_closed;
+
+/// Runs `work`, and also returns all that is printed meanwhile, to either stream.
+pub fn with_copy<T>(work: impl FnOnce() -> T) -> (T, String) {
+    *lock(&COPY) = Some(Vec::new());
+    let result = work();
+    (result, String::from_utf8_lossy_owned(lock(&COPY).take().unwrap_or_default()))
+}
+
+fn add_to_copy(bytes: &[u8]) {
+    if let Some(copy) = &mut *lock(&COPY) {
+        copy.extend(bytes);
+    }
+}
 
 /// Prints part of a result to stdout.
 pub fn print(text: &str) {
@@ -58,6 +75,7 @@ pub fn print_with_colours(text: &str, colours: bool) {
 
 /// Prints bytes unchanged, for external content such as a decrypted file.
 pub fn print_bytes(bytes: &[u8]) {
+    add_to_copy(bytes);
     let mut out = std::io::stdout().lock();
     let written = match STDOUT_WAS_CLOSED.load(Ordering::Relaxed) {
         true => Err(rustix::io::Errno::BADF.into()),
@@ -81,6 +99,7 @@ pub fn eprint(text: &str) {
 /// this program's colour codes are kept, even without a terminal.
 pub fn eprint_with_colours(text: &str, colours: bool) {
     let text = escape_controls(text, colours);
+    add_to_copy(text.as_bytes());
     let mut err = std::io::stderr().lock();
     // There is nowhere left to report this error.
     let _ = err.write_all(text.as_bytes()).and_then(|()| err.flush());

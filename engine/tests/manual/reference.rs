@@ -221,8 +221,13 @@ fn variables<'a>(
 
 #[test]
 fn settings_are_current() {
-    /// `engine` sets these for its own processes and builds, or only debug builds read them.
-    const INTERNAL: [&str; 6] = [
+    /// `engine` sets these for its own processes and builds, or only debug builds read them, or they
+    /// belong to the GitLab template.
+    const INTERNAL: [&str; 10] = [
+        "ENGINE_DIRECTORY",
+        "ENGINE_ENVIRONMENT",
+        "ENGINE_INVENTORY",
+        "ENGINE_PLAYBOOK",
         "ENGINE_COMPLETE",
         "ENGINE_AGENT_BUILD_ID",
         "ENGINE_ASKPASS",

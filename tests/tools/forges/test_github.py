@@ -7,7 +7,9 @@ import json
 import os
 import re
 import shutil
+import signal
 from dataclasses import dataclass, field
+from operator import methodcaller
 from pathlib import Path
 from typing import Any
 
@@ -19,8 +21,8 @@ MARKER = "<!-- engine plan -->\n<!-- engine environment: production -->\n"
 
 
 def evaluate(expression: str, context: dict[str, str]) -> Any:
-    """Evaluate the subset of GitHub's expressions that the action uses. No job is ever cancelled."""
-    expression = re.sub(r"\b(inputs|github|steps|runner|secrets|vars)\.[\w.-]+", lambda name: f"context.get('{name[0]}', '')", expression)
+    """Evaluate the subset of GitHub's expressions that the action uses. Later steps run as if the job had not been cancelled."""
+    expression = re.sub(r"\b(inputs|github|steps|runner|secrets)\.[\w.-]+", lambda name: f"context.get('{name[0]}', '')", expression)
     for operator, python in (("!cancelled()", "True"), ("&&", "and"), ("||", "or"), ("${{", "("), ("}}", ")")):
         expression = expression.replace(operator, python)
 
@@ -54,7 +56,6 @@ class ActionTest(WorkspaceTest):
         self.github = GitHub(self.sleeps)
         self.addCleanup(self.github.close)
         self.event: dict[str, str] = {}
-        self.variables: dict[str, str] = {}
         self.caches: dict[tuple[str, str], Path] = {}
         self.open_pull_request(self.base)
 
@@ -98,7 +99,6 @@ class ActionTest(WorkspaceTest):
         """Run the only job of an example workflow that the event starts, on a fresh runner."""
         context = {**self.context(), **{f"inputs.{key}": value for key, value in inputs.items()}, "secrets.SSH_KEY": "private key"}
         context["secrets.UNDO_KEY"] = "undo key"
-        context.update({f"vars.{key}": value for key, value in self.variables.items()})
         workflow = load_yaml(REPOSITORY / ".github/examples" / name)
         (declared,) = (job for job in workflow["jobs"].values() if evaluate(job.get("if", "True"), context))
         if declared.get("permissions", workflow["permissions"]).get("pull-requests") != "write":
@@ -404,7 +404,7 @@ class ReviewWorkflow(ActionTest):
         self.merge(self.commit_files({"group_vars/web.yml": "colour: red\n"}), owner="ops")
         self.workflow("engine-diff.yml")
         self.assertIn("+colour = red", self.only_comment())
-        self.assertEqual((self.count_calls("cargo install"), self.count_calls("engine diff")), (1, 1))
+        self.assertEqual((self.count_calls("cargo install --locked"), self.count_calls("engine ci diff")), (1, 1))
 
     def test_fork_with_an_unavailable_role_gets_a_report(self) -> None:
         self.base = self.commit_ansible_project(".", self.github.storage.url, {})
@@ -417,7 +417,7 @@ class ReviewWorkflow(ActionTest):
     def test_requirements_in_a_subdirectory(self) -> None:
         self.base = self.commit_nested_project(self.github.storage.url, self.github.files)
         self.merge(self.commit_files({"ansible/group_vars/web.yml": "colour: red\n"}), owner="ops")
-        self.assertNotIn("::warning::", self.workflow("engine-diff.yml").log)
+        self.assertNotIn("not installed", self.workflow("engine-diff.yml").log)
         self.assertIn("colour = red", self.only_comment())
 
     def test_snapshot_comes_from_the_default_branch(self) -> None:
@@ -542,25 +542,50 @@ class WholeFlow(ActionTest):
             return {f"{name}.yml": json.dumps([{"hosts": "web", "tasks": [task]}]).replace("NAME", name) for name in ("web", "db", "wipe")}
 
         self.git("rm", "-q", "hosts.yaml", "site.yaml")
+        self.commit_files({".github/engine-deploy": "\ufeff# Production\r\n-i inventories/prod web.yml db.yml\r\n-e 'region=eu'\r\n"})
         self.base = self.commit_files({"inventories/prod/hosts": "[web]\nweb-1 ansible_connection=local\n", **playbooks("v1")})
-        self.variables["ENGINE_DEPLOY"] = "-i inventories/prod web.yml db.yml -e region=eu"
         sha = self.commit_files(playbooks("v2"))
-        self.merge(sha, owner="ops")
-        self.workflow("engine-diff.yml")
-        self.assertRegex(self.only_comment(), "(?s)eu v2.*Not planned or deployed.*: `wipe.yml`\n")
+        left_out = "Not planned or deployed[^\n]*\n\n- `file [^`]*/wipe` on web-1: from `wipe.yml`\n\n.*eu v2"
+        self.merge(sha)
+        self.assertRegex(self.workflow("engine-diff.yml").summary, f"(?s){left_out}")
         self.start_live_plan(sha)
-        self.assertRegex(self.only_comment(), "(?s)Live plan.*eu v2.*Not planned or deployed.*: `wipe.yml`\n")
+        self.assertRegex(self.only_comment(), f"(?s)Live plan.*{left_out}")
         self.github.merge(7, self.git("rev-parse", "HEAD"))
         self.trigger_on_main("push")
         (plan,) = re.findall(r"-f plan=(\d+)", self.workflow("engine-deploy.yml").summary)
         self.trigger_on_main("workflow_dispatch")
-        self.assertIn("### Applied `web.yml` `db.yml`", self.workflow("engine-deploy.yml", plan=plan).summary)
+        self.assertIn("### Applied `web.yml` `db.yml` to `inventories/prod`", self.workflow("engine-deploy.yml", plan=plan).summary)
         self.assertEqual([(self.root / name).read_text() for name in ("web", "db")], ["eu v2"] * 2)
         self.assertFalse((self.root / "wipe").exists())
 
+    def test_what_is_left_out_is_found_by_host_and_resource(self) -> None:
+        self.commit_two_stages()
+        self.base = self.commit_files({".github/engine-deploy": "-i inventories/prod site.yaml"})
+        self.merge(self.commit_files({"inventories/staging/group_vars/web.yml": "workers: 8\n"}), owner="ops")
+        self.workflow("engine-diff.yml")
+        self.assertRegex(self.only_comment(), r"(?s)Not planned or deployed.*part-0` on web-1: in `inventories/staging.*\+8")
+
+        self.git("checkout", "-q", "--detach", self.base)
+        self.merge(self.commit_files({"part-1.yaml": (self.checkout / "part-1.yaml").read_text().replace("v1", "v2")}), owner="ops")
+        self.workflow("engine-diff.yml")
+        left_out = re.findall(r"^- `file .*", self.only_comment(), re.MULTILINE)
+        self.assertEqual(len(left_out), 1, left_out)
+        self.assertIn("part-1` on web-1: in `inventories/staging", left_out[0])
+
+    def test_cancelling_the_job_stops_the_apply(self) -> None:
+        self.commit_slow_deployment()
+        # The runner sends SIGINT to the step's own process, and SIGTERM 7.5 seconds later.
+        for number in (signal.SIGINT, signal.SIGTERM):
+            for name in ("started", "cancelled"):
+                (self.root / name).unlink(missing_ok=True)
+            self.action(comment="false")
+            self.cancel_with(methodcaller("send_signal", number))
+            self.action(code=130, command="apply", comment="false")
+            self.assertFalse(self.target.exists())
+
     def test_a_plan_that_reaches_no_host_fails(self) -> None:
         self.commit_unreachable_host()
-        self.assertIn("No host is reachable", self.action(code=4, allow_unreachable="true", arguments="-l web-2").log)
+        self.assertIn("no host is reachable", self.action(code=1, allow_unreachable="true", arguments="-l web-2").log)
 
     def test_approval_for_another_target_does_not_count(self) -> None:
         self.github.retarget(7, "experiment")
@@ -600,7 +625,7 @@ class Install(ActionTest):
 
     def test_by_tag(self) -> None:
         self.event["action_ref"] = "v1.2.3"
-        self.assertIn("release 1.2.3: apply --yes plan.json", self.action(command="apply").log)
+        self.assertIn("release 1.2.3: ci apply", self.action(command="apply").log)
 
     def test_by_commit_with_a_release(self) -> None:
         self.event["action_ref"] = "a" * 40

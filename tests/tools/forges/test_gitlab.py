@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import copy
 import json
+import os
 import shutil
+import signal
 import subprocess
 
 from mocks import GitLab, Outage, Response, publish_release
@@ -172,6 +174,14 @@ class Flow(FlowTest):
         self.assertEqual(self.target.read_text(), "colour = green\n")
         self.assertTrue((self.root / "logs").is_dir())
 
+    def test_cancelling_the_job_stops_the_apply(self) -> None:
+        self.commit_slow_deployment()
+        self.job(".engine-plan")
+        # The runner signals all processes of the job's script.
+        self.cancel_with(lambda process: os.killpg(process.pid, signal.SIGTERM))
+        self.assertEqual(self.job(".engine-apply", -signal.SIGTERM).count("Terminated by SIGTERM"), 1)
+        self.assertFalse(self.target.exists())
+
     def test_unreachable_host_does_not_block_the_others(self) -> None:
         self.commit_unreachable_host()
         (allowed_code,) = self.template[".engine-plan"]["allow_failure"]["exit_codes"]
@@ -229,7 +239,7 @@ class WholeFlow(FlowTest):
         sha = self.commit_files({"queue.yaml": "- {hosts: web, tasks: [command: 'true']}\n"})
         self.gitlab.push(1, sha)
         self.approve(sha)
-        self.assertRegex(self.only_note(), "(?s)Live plan.*Not planned or deployed.*: `queue.yaml`\n.*itself changes")
+        self.assertRegex(self.only_note(), "(?s)Live plan.*Not planned or deployed.*: from `queue.yaml`\n.*itself changes")
         self.assertFalse((self.root / "ran").exists())
 
     def test_no_new_note_without_a_finding(self) -> None:
@@ -264,7 +274,7 @@ class WholeFlow(FlowTest):
         self.diff(sha)
         self.assertIn("Diff: 2 to change", self.only_note())
         self.approve(sha)
-        self.assertRegex(self.only_note(), "(?s)Live plan.*2 to create.*Not planned or deployed.*: `reset.yml`\n")
+        self.assertRegex(self.only_note(), "(?s)Live plan.*2 to create.*Not planned or deployed.*: from `reset.yml`\n")
         self.job(".engine-plan")
         self.job(".engine-apply")
         self.assertEqual([(self.root / name).read_text() for name in ("web", "db")], ["new in eu"] * 2)
@@ -303,7 +313,7 @@ class Review(TemplateTest):
             self.gitlab.push(1, sha)
             self.review(sha)
             self.assertIn(f"+colour = {colour}", self.only_note())
-        self.assertEqual((self.count_calls("cargo install"), self.count_calls("engine diff")), (1, 2))
+        self.assertEqual((self.count_calls("cargo install --locked"), self.count_calls("engine ci diff")), (1, 2))
 
     def test_mistake_is_posted_only_with_a_token_and_for_the_latest_commit(self) -> None:
         sha = self.commit("colour = {{ shop_colour }}")

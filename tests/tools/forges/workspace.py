@@ -7,10 +7,14 @@ import io
 import json
 import os
 import shutil
+import signal
 import subprocess
 import tarfile
 import tempfile
+import time
 import unittest
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -50,6 +54,7 @@ class WorkspaceTest(unittest.TestCase):
             "TMPDIR": str(self.root / "temp"),
             "XDG_STATE_HOME": str(self.root / "state"),
         }
+        self.cancel: Callable[[subprocess.Popen[bytes]], None] | None = None
         self.git("init", "-q")
         (self.checkout / "hosts.yaml").write_text("web: {hosts: {web-1: {ansible_connection: local}}}\n")
         self.base = self.commit("colour = green")
@@ -63,9 +68,9 @@ class WorkspaceTest(unittest.TestCase):
         (self.bin / name).chmod(0o755)
 
     def replace_cargo(self) -> None:
-        """Uninstall engine, and add a `cargo` that installs it again. Both append their first argument to the file `calls`."""
+        """Uninstall engine, and add a `cargo` that installs it again. Both append their first arguments to the file `calls`."""
         self.uninstall_engine()
-        log = f'echo "$(basename "$0") $1" >>"{self.root}/calls"'
+        log = f'echo "$(basename "$0") $1 $2" >>"{self.root}/calls"'
         self.add_program("built", f'{log}; exec "{ENGINE}" "$@"')
         self.add_program("cargo", f'{log}; while [ "$1" != --root ]; do shift; done; install -D "{self.bin}/built" "$2/bin/engine"')
 
@@ -133,9 +138,41 @@ class WorkspaceTest(unittest.TestCase):
         }
         return self.commit_files(files)
 
+    def commit_two_stages(self) -> str:
+        """Replace the project with one whose playbook imports nine others, and that has two inventories with the same host name."""
+        self.git("rm", "-q", "hosts.yaml")
+        files = {"site.yaml": json.dumps([{"import_playbook": f"part-{number}.yaml"} for number in range(9)])}
+        for number in range(9):
+            task = {"copy": {"dest": f"{self.root}/part-{number}", "content": "{{ workers }}" if number == 0 else "v1"}}
+            files[f"part-{number}.yaml"] = json.dumps([{"hosts": "web", "gather_facts": False, "tasks": [task]}])
+        for stage in ("prod", "staging"):
+            files[f"inventories/{stage}/hosts"] = "[web]\nweb-1 ansible_connection=local\n"
+            files[f"inventories/{stage}/group_vars/web.yml"] = "workers: 2\n"
+        return self.commit_files(files)
+
     def commit_unreachable_host(self) -> str:
         self.add_program("ssh", "echo 'ssh: connect to host 127.0.0.1 port 22: Connection refused' >&2; exit 255")
         return self.commit_files({"hosts.yaml": "web: {hosts: {web-1: {ansible_connection: local}, web-2: {ansible_host: 127.0.0.1}}}\n"})
+
+    def commit_slow_deployment(self) -> str:
+        """Commit a playbook whose first task waits until the job is cancelled, and whose second writes `self.target`."""
+        wait = {"shell": f"touch {self.root}/started; until [ -e {self.root}/cancelled ]; do /bin/sleep 0.1; done"}
+        write = {"copy": {"dest": str(self.target), "content": "too late"}}
+        return self.commit_playbook(json.dumps([{"hosts": "web", "gather_facts": False, "tasks": [wait, write]}]))
+
+    def cancel_with(self, send: Callable[[subprocess.Popen[bytes]], None]) -> None:
+        """Call `send` for the script that starts the first task of `commit_slow_deployment`."""
+
+        def cancel(process: subprocess.Popen[bytes]) -> None:
+            while process.poll() is None and not (self.root / "started").exists():
+                time.sleep(0.05)
+            if process.poll() is None:
+                self.cancel = None
+                send(process)
+                time.sleep(2)
+                (self.root / "cancelled").touch()
+
+        self.cancel = cancel
 
     def git(self, *arguments: str) -> str:
         command = ["git", "-c", "user.name=Ann", "-c", "user.email=ann@example.org", *arguments]
@@ -154,13 +191,20 @@ class WorkspaceTest(unittest.TestCase):
 
     def shell(self, command: list[str], variables: dict[str, str], directory: str = ".") -> tuple[int, str]:
         """Run a command in the checkout, and return its exit code and output."""
-        process = subprocess.run(
+        with ThreadPoolExecutor(1) as reader, subprocess.Popen(
             command,
             cwd=self.checkout / directory,
             env={**self.environment, **variables},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            check=False,
-        )
-        return process.returncode, process.stdout.decode(errors="replace")
+            start_new_session=True,
+            # A test runner in the background ignores this signal, and so would its children.
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509
+        ) as process:
+            assert process.stdout
+            output = reader.submit(process.stdout.read)
+            if self.cancel:
+                self.cancel(process)
+            text = output.result().decode(errors="replace")
+        return process.returncode, text
