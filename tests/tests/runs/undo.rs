@@ -188,3 +188,28 @@ fn files_on_a_new_mount_are_restored_before_the_unmount() {
     run(&fixture, 0, "undo", "");
     assert_eq!(fixture.sh("cat /srv/disk/conf; ls /srv"), "old\ndisk");
 }
+
+#[test]
+#[ignore = "needs test hosts"]
+fn an_apply_on_the_controller_does_not_block_the_undo_of_other_hosts() {
+    let fixture = HostFixture::new(&[]);
+    fixture.converge("- copy: {dest: /etc/shop.conf, content: x}\n");
+    let other = tempfile::tempdir().unwrap();
+    let (started, undone) = (other.path().join("started"), other.path().join("undone"));
+    let wait = format!("touch {started:?}; until [ -e {undone:?} ]; do sleep 0.1; done");
+    let site = serde_json::json!([{"hosts": "localhost", "tasks": [{"shell": wait}]}]);
+    std::fs::write(other.path().join("site.yaml"), site.to_string()).unwrap();
+    let undo = std::thread::scope(|scope| {
+        let arguments = ["apply", "--yes", "--lock-timeout", "600", "site.yaml"];
+        let apply = Program::engine(arguments, other.path(), other.path());
+        let applying = scope.spawn(move || apply.run().expect_exit(0));
+        while !started.exists() && !applying.is_finished() {
+            std::thread::sleep(std::time::Duration::from_millis(50));
+        }
+        let undo = fixture.engine(&["undo", "--yes", "--lock-timeout", "1"], "[]");
+        std::fs::write(&undone, "").unwrap();
+        undo
+    });
+    undo.expect_exit(0);
+    assert_eq!(fixture.sh("test -e /etc/shop.conf || echo removed"), "removed");
+}

@@ -121,8 +121,10 @@ impl Run {
                 self.access_changes.allow_lockout(host);
             }
         }
-        // Plays may target the controller although the inventory does not list it.
+        // Plays may target the controller although the inventory does not list it. All projects
+        // share its lock, so it is not locked without need.
         let has_implicit_host = self.options.limit.is_none()
+            && !undo.spares_implicit_host.load(Ordering::Relaxed)
             && !read(&self.fleet.inventory).hosts.contains_key(IMPLICIT_HOST)
             && undo.hosts.iter().all(|host| host != IMPLICIT_HOST);
         let implicit_host = has_implicit_host.then_some(IMPLICIT_HOST);
@@ -177,6 +179,9 @@ impl Run {
             .filter(|history| is_affected(history))
             .map(|history| history.host.clone())
             .collect();
+        if histories.iter().any(|it| Some(it.host.as_str()) == implicit_host && !is_affected(it)) {
+            undo.spares_implicit_host.store(true, Ordering::Relaxed);
+        }
         self.require_plan_for(&affected)?;
         if let Some(plan) = self
             .options

@@ -60,6 +60,8 @@ pub struct UndoScope {
     pub(crate) unrecorded_hosts: HashSet<String>,
     /// True if the runs have changed a password that the undo cannot restore, on any host.
     pub(crate) keeps_new_password: AtomicBool,
+    /// True once the plan has found nothing to revert on the implicit `localhost`.
+    pub(crate) spares_implicit_host: AtomicBool,
     /// The runs that each host had recorded when the undo was planned, with their numbers of ends.
     pub(crate) planned_histories: Mutex<HashMap<String, Vec<(String, usize)>>>,
     /// Why these runs were selected, and which were not.
@@ -82,6 +84,7 @@ impl UndoScope {
             failed_attempt: None,
             unrecorded_hosts: HashSet::new(),
             keeps_new_password: false.into(),
+            spares_implicit_host: false.into(),
             planned_histories: Mutex::default(),
             notes: Mutex::default(),
             not_undone: GroupedWarnings::default(),
