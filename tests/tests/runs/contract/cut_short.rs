@@ -17,7 +17,7 @@ const SYSTEM_CALLS: &str = "/^(mkdir|rename|link|symlink|unlink|f?chmod|[fl]?cho
 const CUTS: [usize; 7] = [1, 2, 3, 5, 8, 13, 21];
 const CUT_HOST: usize = 2;
 /// The records of `engine`, and the logs, stamps and backups that programs make of each state that they pass.
-const IGNORED_PATHS: [&str; 20] = [
+const IGNORED_PATHS: [&str; 22] = [
     // The three hosts join one GlusterFS cluster, in which they have different parts.
     "srv/brick/shared/.glusterfs",
     "var/lib/glusterd/peers",
@@ -31,6 +31,8 @@ const IGNORED_PATHS: [&str; 20] = [
     "root/.ansible_async",
     "root/.cache",
     "var/lib/engine",
+    "var/lib/postgresql/.local/state/engine",
+    "var/lib/postgresql/15/main/global/pg_control",
     "var/lib/dpkg/status-old",
     "var/lib/mysql/mysqld-relay-bin.000001",
     "etc/passwd-",
