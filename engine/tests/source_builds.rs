@@ -125,6 +125,7 @@ fn release_with_broken_target(broken_target: &str) -> String {
         [ "$target" != "$BROKEN" ] || exit 101
         mkdir -p "target/$target/$profile" && cd "target/$target/$profile"
         touch engine engine-agent engine-core-agent && cp ../../../../bin/packaging ."#;
+    let objcopy = r#"shift $(($# - 2)) && cp "$@""#;
     let packaging = r#"test -e "$2" && touch "target/packages/$6""#;
     for (name, script) in [
         ("bin/rustc", rustc),
@@ -132,6 +133,8 @@ fn release_with_broken_target(broken_target: &str) -> String {
         ("bin/cargo-zigbuild", cargo),
         ("bin/packaging", packaging),
         ("bin/aarch64-linux-gnu-gcc", ""),
+        ("bin/objcopy", objcopy),
+        ("bin/aarch64-linux-gnu-objcopy", objcopy),
         ("clone/.ci/crates", ""),
     ] {
         workspace.write(name, &format!("#!/bin/sh\n{script}\n"));
