@@ -23,8 +23,12 @@ impl Drop for Browser {
     }
 }
 
-impl Browser {
-    pub(crate) fn start() -> Browser {
+/// Starts chromedriver, and returns it with its port.
+fn start_driver() -> (Child, u16) {
+    // It takes a free port for IPv6, and exits if a connection has the same port for IPv4.
+    const ATTEMPTS: usize = 20;
+    let mut output = String::new();
+    for _ in 0..ATTEMPTS {
         let mut driver = Command::new("chromedriver")
             .arg("--port=0")
             .stdin(Stdio::null())
@@ -32,11 +36,23 @@ impl Browser {
             .stderr(Stdio::null())
             .spawn()
             .expect("this test needs chromedriver");
-        let output = BufReader::new(driver.stdout.take().unwrap()).lines().map_while(Result::ok);
-        let port = output
+        let port = BufReader::new(driver.stdout.take().unwrap())
+            .lines()
+            .map_while(Result::ok)
+            .inspect(|line| output.extend([line, "\n"]))
             .filter_map(|line| line.split("on port ").nth(1)?.trim_end_matches('.').parse().ok())
-            .find(|port| *port > 0)
-            .unwrap();
+            .find(|port| *port > 0);
+        match port {
+            Some(port) => return (driver, port),
+            None => output += &format!("{}\n", driver.wait().unwrap()),
+        }
+    }
+    panic!("chromedriver did not start:\n{output}");
+}
+
+impl Browser {
+    pub(crate) fn start() -> Browser {
+        let (driver, port) = start_driver();
         let profile = tempfile::tempdir().unwrap();
         let mut args: Vec<String> = "--headless --no-sandbox --disable-gpu --disable-quic --no-first-run --disable-background-networking \
             --disable-component-update --disable-sync --window-size=1200,900"
