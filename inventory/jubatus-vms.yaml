@@ -15,6 +15,8 @@ machines:
     vars:
       # For Jubatus itself, or on macOS, pass -e jubatus_programs=DIRECTORY
       jubatus_programs: "{{ inventory_dir }}/../target/{{ machine_arch }}-unknown-linux-gnu/release"
+      # Only this computer can reach the machines.
+      jubatus_clients: [any]
       # Emulated machines are slow.
       zookeeper_timeout: 600
       jubatus_timeout: 300

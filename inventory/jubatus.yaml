@@ -15,6 +15,8 @@ zookeeper:
 jubatus:
   vars:
     jubatus_name: demo
+    # These addresses may connect to the proxy, and so train or clear the model.
+    jubatus_clients: [10.0.0.0/24]
     # A controller directory with jubaclassifier and jubaclassifier_proxy. Omit it if the hosts already have them.
     jubatus_programs: "{{ inventory_dir }}/.."
   children:

@@ -6,6 +6,11 @@
   become: true
   gather_facts: false
   tasks:
+    - name: Check the settings before ZooKeeper changes
+      include_role:
+        name: jubatus
+        tasks_from: require_clients
+
     - name: Find the processes that are not running
       include_role:
         name: jubatus

@@ -4,6 +4,7 @@ loom_binary: "{{ build }}/loom"
 quorum_binary: "{{ build }}/geth"
 quorum_bootnode_binary: "{{ build }}/bootnode"
 jubatus_programs: "{{ build }}"
+jubatus_clients: [any]
 ethereum_client: "{{ build }}/ethereumjs.tar.gz"
 cometbft_chain: vagrant-1
 

@@ -69,6 +69,7 @@ impl Cluster {
         text += &format!(
             "jubatus:\n{}",
             tail.replace("{{ inventory_dir }}/..", &self.programs().to_string_lossy())
+                .replace("10.0.0.0/24", &self.hosts.gateway())
         );
         text += &self.hosts.connection_variables();
         text += &format!("    zookeeper_tick: 1000\n{variables}");
@@ -328,12 +329,20 @@ fn only_members_connect_and_a_broken_change_reaches_one_host() {
     let cluster = Cluster::new(3);
     let hosts = &cluster.hosts;
     cluster.write_inventory(3, "");
+    let undeclared = ["-e", r#"{"jubatus_clients": null}"#];
+    let refused =
+        cluster.engine(&["apply", "--yes"], &["playbooks/jubatus/site.yaml"], &undeclared);
+    assert!(refused.expect_exit(3).err.contains("set jubatus_clients"));
+    hosts.sh(0, "test ! -e /etc/systemd/system/zookeeper.service");
     cluster.converge(&[]);
     let accepts = |port: u16| {
         let address = format!("{}:{port}", hosts.address(0)).parse().unwrap();
         TcpStream::connect_timeout(&address, Duration::from_secs(2)).is_ok()
     };
     assert_eq!([2181, 3888, 9199, 9190].map(accepts), [false, false, false, true]);
+    cluster.converge(&["-e", r#"{"jubatus_clients": []}"#]);
+    assert!(!accepts(9190));
+    cluster.converge(&[]);
     cluster.train(3, "kept");
 
     let apply = |variable: &str| {

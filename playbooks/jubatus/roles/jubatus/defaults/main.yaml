@@ -39,8 +39,9 @@ jubatus_zookeeper: "{{ ensemble_members | map(attribute='client') | join(',') }}
 
 # Restrict the ports of the servers and the supervisor to the cluster's hosts, even if no firewall runs.
 jubatus_firewall: true
-# The other addresses and networks that may connect to the proxy.
-jubatus_clients: [any]
+# The other addresses and networks that may connect to the proxy, or `[any]`. There is no default: an open proxy lets everybody clear the
+# model, and a closed one would cut off the clients of an existing cluster.
+jubatus_clients:
 
 # Seconds to wait for the processes to register.
 jubatus_timeout: 60

@@ -7,6 +7,9 @@
     quiet: true
   when: jubatus_state != 'absent'
 
+- name: Check the proxy's settings
+  import_tasks: require_clients.yaml
+
 - name: Check that the launcher can be used
   assert:
     that: jubatus_launcher == 'systemd' or jubatus_uses_jubactl and not jubatus_is_partial_run

@@ -12,7 +12,7 @@ jubatus_openings:
   - ports: "{{ jubatus_member_ports }}"
     sources: "{{ jubatus_sources }}"
   - ports: ["{{ jubatus_proxy_port }}"]
-    sources: "{{ ['any'] if 'any' in jubatus_clients else jubatus_sources + jubatus_clients }}"
+    sources: "{{ ['any'] if jubatus_clients is none or 'any' in jubatus_clients else jubatus_sources + jubatus_clients }}"
 # The registration that the playbook creates for a supervisor that has lost its own.
 jubatus_substitute: /jubatus/supervisors/{{ jubatus_address }}_{{ jubatus_visor_port }}
 jubatus_substitute_value: registered by the playbook
