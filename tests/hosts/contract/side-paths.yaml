@@ -159,6 +159,7 @@ hotfixes:
   docker_image_pull: docker rmi 127.0.0.1:5005/pulled:1
   docker_image_remove: docker tag box:1 old:1
   docker_image_tag: docker rmi box:stable
+  docker_node: docker node update --label-add disk=hdd $(docker node ls -q)
   docker_prune: docker volume create --label prune
   docker_swarm: docker swarm leave --force
   git: rm -r /srv/clone

@@ -16,6 +16,7 @@ mod editors;
 mod file_metadata;
 mod firewall;
 mod guard;
+mod half_done;
 mod hardened;
 mod harness;
 mod init_scripts;

@@ -13,6 +13,7 @@ use super::{
     parse_shadow,
 };
 use crate::files::edit::lines;
+use crate::notes::read_note;
 use crate::overlay::creators::HostObject;
 use prediction::from_overlay_state;
 use protocol::change::{Action, Change};
@@ -163,7 +164,9 @@ impl Accounts<'_> {
             Some(seconds) if seconds < 0.0 && self.is_directory_user(name)? => None,
             expires => expires,
         };
-        let desired = &DesiredUser { locked, expires, ..desired.clone() };
+        let password_on_create_only =
+            desired.password_on_create_only && !self.awaits_first_password(&user);
+        let desired = &DesiredUser { locked, expires, password_on_create_only, ..desired.clone() };
         if desired.uid.is_some_and(|uid| uid != user.entry.uid) {
             self.require_unused_id(USER, name, desired.uid, desired.non_unique)?;
         }
@@ -189,6 +192,13 @@ impl Accounts<'_> {
         };
         self.create_missing_home(&user, desired)?;
         Ok(user)
+    }
+
+    /// Returns true if an earlier run has created the user, but has not set the password, and nobody has
+    /// set one since.
+    fn awaits_first_password(&mut self, user: &User) -> bool {
+        user.shadow.as_ref().is_some_and(|shadow| without_lock_prefix(&shadow.hash).is_empty())
+            && read_note(self.host, &pending_password_subject(&user.entry.name)).is_some()
     }
 
     /// Re-reads the user after a change, and fails if it is missing or still differs from
@@ -231,6 +241,11 @@ impl Accounts<'_> {
             .and_then(|state| state.get("group").map(Value::to_string))
             .unwrap_or_else(|| user.entry.gid.to_string())
     }
+}
+
+/// The subject of the note that a new user with `update_password: on_create` has no password yet.
+fn pending_password_subject(name: &str) -> String {
+    format!("user without first password {name}")
 }
 
 /// Returns a password hash without the leading `!` characters that lock it.

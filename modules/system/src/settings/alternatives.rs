@@ -2,7 +2,7 @@
 
 use contract::{arguments, module};
 use host::system::settings::Setting;
-use host::{Command, Host};
+use host::{Command, Host, read_note, write_note};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -73,16 +73,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Setting { kind: "alternative", name: &format!("{} {path}", args.name), field: "state" };
     let observe = |host: &mut Host| {
         let group = LinkGroup::read(program, &args.name, host)?;
-        Ok(if group.alternatives.iter().any(|(p, _)| p == path) {
-            Value::str("present")
-        } else {
-            Value::Null
-        })
+        Ok(if group.has_alternative(path) { Value::str("present") } else { Value::Null })
     };
     let wanted = if args.state == State::Absent { Value::Null } else { Value::str("present") };
     let group = LinkGroup::read(program, &args.name, host)?;
     let link = args.link.clone().or(group.link.clone());
-    let is_new = args.state != State::Absent && !group.alternatives.iter().any(|(p, _)| p == path);
+    let is_new = args.state != State::Absent && !group.has_alternative(path);
     if is_new && !host.is_live() && host.overlay().installs_packages() {
         return Err(ModuleError::Unknown(format!(
             "a new package may register {path} as an alternative for {}",
@@ -118,6 +114,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Absent => vec![Command::new([program, "--remove", &args.name, path])],
         _ => vec![install.clone()],
     };
+    if is_new && args.state == State::Selected {
+        let previous = group.selected_path.clone().unwrap_or_default();
+        write_note(host, &pending_selection_subject(args, path), Some(previous));
+    }
     let mut messages = Vec::new();
     if host.converge_setting(state_setting, &wanted, observe, build_commands)?.differed {
         messages.push(match args.state {
@@ -163,20 +163,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     match args.state {
         State::Selected => {
-            // A new alternative may already be active because of its priority, but must still be
-            // selected explicitly.
-            let use_initial_value = Cell::new(is_new);
-            let observe = |host: &mut Host| match use_initial_value.replace(false) {
-                true => Ok(group.selected_path.clone().into()),
-                false => Ok(LinkGroup::read(program, &args.name, host)?.selected_path.into()),
-            };
-            let build_commands =
-                |_: &Value| vec![Command::new([program, "--set", &args.name, path])];
-            let setting = Setting { kind: "alternative", name: &args.name, field: "path" };
-            if host
-                .converge_setting(setting, &path.as_str().into(), observe, build_commands)?
-                .differed
-            {
+            if select(args, program, path, &group, host)? {
                 messages.push(format!("Set alternative '{path}' for '{}'.", args.name));
             }
         }
@@ -185,6 +172,45 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Present | State::Absent => {}
     }
     Ok(Outcome::new().with("msg", messages.join(" ")))
+}
+
+/// The subject of the note that an alternative is installed, but not yet selected. The note holds the
+/// path that was active before.
+fn pending_selection_subject(args: &Args, path: &str) -> String {
+    format!("alternative to select {} {path}", args.name)
+}
+
+/// Selects `path`, given the group as the task found it. Returns true if that is a change.
+///
+/// A new alternative may already be active because of its priority. It must still be selected, also
+/// by a retry, or the next package with a higher priority would replace it.
+fn select(
+    args: &Args,
+    program: &str,
+    path: &str,
+    group: &LinkGroup,
+    host: &mut Host,
+) -> Result<bool, ModuleError> {
+    let subject = pending_selection_subject(args, path);
+    let is_new = !group.has_alternative(path);
+    let is_active_by_priority =
+        group.status.as_deref() == Some("auto") && group.selected_path.as_deref() == Some(path);
+    let path_before_install = Cell::new(if is_new {
+        Some(group.selected_path.clone())
+    } else if is_active_by_priority {
+        read_note(host, &subject).map(|note| Some(note).filter(|path| !path.is_empty()))
+    } else {
+        None
+    });
+    let observe = |host: &mut Host| match path_before_install.take() {
+        Some(previous) => Ok(previous.into()),
+        None => Ok(LinkGroup::read(program, &args.name, host)?.selected_path.into()),
+    };
+    let build_commands = |_: &Value| vec![Command::new([program, "--set", &args.name, path])];
+    let setting = Setting { kind: "alternative", name: &args.name, field: "path" };
+    let converged = host.converge_setting(setting, &path.into(), observe, build_commands)?;
+    write_note(host, &subject, None);
+    Ok(converged.differed)
 }
 
 /// Puts the link group into auto mode, where priority decides. Returns the message for the result,
@@ -253,6 +279,10 @@ struct LinkGroup {
 }
 
 impl LinkGroup {
+    fn has_alternative(&self, path: &str) -> bool {
+        self.alternatives.iter().any(|(alternative, _)| alternative == path)
+    }
+
     /// Returns the slave links of the alternative `path`.
     fn slave_links(&self, path: &str) -> Vec<SlaveLink> {
         let at = self.alternatives.iter().position(|(alternative, _)| alternative == path);

@@ -9,6 +9,7 @@ use regex::Regex;
 use serde_json::{Value, json};
 use std::collections::HashSet;
 use std::sync::LazyLock;
+use std::time::Duration;
 use tests::host_state::HostState;
 use tests::{Hosts, Program, Run};
 
@@ -16,6 +17,11 @@ const SYSTEM_CALLS: &str = "/^(mkdir|rename|link|symlink|unlink|f?chmod|[fl]?cho
 /// The agent is killed when it has made any one of those calls this often.
 const CUTS: [usize; 7] = [1, 2, 3, 5, 8, 13, 21];
 const CUT_HOST: usize = 2;
+/// This uninterrupted host takes each step before the others. A file that holds the time of its
+/// creation then differs between the two, however fast they are.
+const EARLY_HOST: &str = "node-1";
+const LATER_HOSTS: &str = "node-0,node-2";
+const HEAD_START: Duration = Duration::from_secs(1);
 /// The records of `engine`, and the logs, stamps and backups that programs make of each state that they pass.
 const IGNORED_PATHS: [&str; 22] = [
     // The three hosts join one GlusterFS cluster, in which they have different parts.
@@ -101,7 +107,9 @@ pub(super) fn check(group: &str, packages: &[&str]) {
     };
     let setup = contract_dir().join(format!("setup/{group}.yaml"));
     if setup.exists() {
-        apply_file(setup.to_str().unwrap(), "all").expect_exit(0);
+        apply_file(setup.to_str().unwrap(), EARLY_HOST).expect_exit(0);
+        std::thread::sleep(HEAD_START);
+        apply_file(setup.to_str().unwrap(), LATER_HOSTS).expect_exit(0);
     }
     let (cut_host, mut cut_count) = (format!("node-{CUT_HOST}"), 0);
     for play in read_yaml(&contract_dir().join(format!("{group}.yaml"))).as_array().unwrap() {
@@ -110,6 +118,9 @@ pub(super) fn check(group: &str, packages: &[&str]) {
             let module = task.as_object().unwrap().keys().find_map(|key| find_module(key)).unwrap();
             let is_repeatable = !task["tags"].to_string().contains(NOT_IDEMPOTENT_TAG);
             let is_change = module.foresight != super::Foresight::Reads;
+            let tasks = [results.clone(), vec![task.clone()]].concat();
+            apply(play, tasks.clone(), EARLY_HOST).expect_exit(0);
+            std::thread::sleep(HEAD_START);
             for cut in CUTS.into_iter().filter(|_| is_change && is_repeatable) {
                 let tasks = [results.clone(), cutting_tasks(cut), vec![task.clone()]].concat();
                 if apply(play, tasks, &cut_host).code != 4 {
@@ -117,8 +128,7 @@ pub(super) fn check(group: &str, packages: &[&str]) {
                 }
                 cut_count += 1;
             }
-            let tasks = [results.clone(), vec![task.clone()]].concat();
-            let retry = apply(play, tasks.clone(), "all");
+            let retry = apply(play, tasks.clone(), LATER_HOSTS);
             if retry.code != 0 {
                 let text = retry.printed();
                 assert!(text.contains("did not succeed in an earlier apply"), "{task}\n{text}");
@@ -126,7 +136,7 @@ pub(super) fn check(group: &str, packages: &[&str]) {
                 Program::engine(settle.chain(["task *"]), home.path(), home.path())
                     .run()
                     .expect_exit(0);
-                apply(play, tasks, "all").expect_exit(0);
+                apply(play, tasks, LATER_HOSTS).expect_exit(0);
             }
             results.extend(task.get("register").map(|_| task.clone()));
         }
@@ -142,5 +152,7 @@ pub(super) fn check(group: &str, packages: &[&str]) {
     differences.retain(|line| !noise.contains(&name_of(line)) && !line.starts_with("+ unit run-"));
     // Python's byte code holds the time at which its source was written.
     differences.retain(|line| !name_of(line).ends_with(".pyc"));
+    // RabbitMQ's database creates and merges these logs on a timer.
+    differences.retain(|line| !name_of(line).ends_with(".DCL"));
     assert!(differences.is_empty(), "after {cut_count} cuts:\n{}", differences.join("\n"));
 }

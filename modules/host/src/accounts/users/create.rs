@@ -1,8 +1,9 @@
 //! Creates a user with the system's account tools.
 
 use super::differences::{ChangeTool, Difference, expiry_in_days, format_date};
-use super::{DesiredUser, User};
+use super::{DesiredUser, User, pending_password_subject};
 use crate::accounts::{Accounts, GROUP, PasswdEntry, USER, did_not_converge, has_program};
+use crate::notes::write_note;
 use crate::overlay::creators::HostObject;
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
@@ -80,6 +81,9 @@ impl Accounts<'_> {
             .iter()
             .filter(|path| self.host.is_live() && path.symlink_metadata().is_err())
             .collect();
+        if desired.password_on_create_only && desired.password.is_some() {
+            write_note(self.host, &pending_password_subject(name), Some(String::new()));
+        }
         self.run_account_tool(argv, None, &format!("cannot create the user {name}"))?;
         missing.into_iter().for_each(|path| self.host.track_created_tree(path));
         if !has_program("useradd") {

@@ -1,8 +1,9 @@
 //! Changes an existing user with the system's account tools.
 
 use super::differences::{ChangeTool, Difference};
-use super::{DesiredUser, User, without_lock_prefix};
+use super::{DesiredUser, User, pending_password_subject, without_lock_prefix};
 use crate::accounts::{Accounts, has_program};
+use crate::notes::write_note;
 use protocol::change::{Action, Change};
 use protocol::kind::Kind;
 use protocol::outcome::{Failure, ModuleError};
@@ -126,6 +127,8 @@ impl Accounts<'_> {
             // stores any value as it is, but BusyBox lacks it.
             Err(_) if has_program("usermod") => chpasswd("--crypt-method=NONE"),
             result => result,
-        }
+        }?;
+        write_note(self.host, &pending_password_subject(name), None);
+        Ok(())
     }
 }

@@ -2,12 +2,12 @@
 
 use contract::{arguments, module};
 use formats::openpgp;
-use host::Host;
 use host::files::edit::lines::{require_single_line, require_single_word};
 use host::files::{Content, DesiredPath, Entry, Mode};
 use host::ledger::FilePart;
 use host::packages::sources::{SOURCES_DIR, SOURCES_LIST};
 use host::packages::{AptOptions, RetryPolicy};
+use host::{Host, read_note, write_note};
 use protocol::choices;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::collections::BTreeSet;
@@ -110,20 +110,31 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         State::Absent => (Vec::new(), remove_source(host, &source, &files)?),
     };
-    if args.update_cache && host.has_changes() {
+    let (has_edited, unfetched) = (host.has_changes(), unfetched_subject(&source));
+    if args.update_cache && (has_edited || read_note(host, &unfetched).is_some()) {
         let retries = RetryPolicy {
             times: args.update_cache_retries,
             longest: args.update_cache_retry_max_delay,
         };
         let options = AptOptions { lock_timeout: 60, ..AptOptions::default() };
-        if let Err(reason) = host.packages().update_apt_cache(0, retries, &options, false) {
+        let update = host.packages().update_apt_cache(0, retries, &options, !has_edited);
+        if update.is_err() {
             // Roll back, because an unreachable source would break every later update.
             restore_source_files(host, &before, &added)?;
-            return Err(reason);
         }
+        if update.is_ok() || has_edited {
+            write_note(host, &unfetched, None);
+        }
+        update?;
     }
     let outcome = Outcome::new().with("repo", args.repo.as_str()).with("state", args.state.word());
     Ok(outcome.with("sources_added", added).with("sources_removed", removed))
+}
+
+/// The subject of the note that a source is added, but its package lists are not yet fetched. A
+/// retry would otherwise find nothing to do, and apt would install from the other sources.
+fn unfetched_subject(source: &Source) -> String {
+    format!("apt source without lists {}", source.line)
 }
 
 /// A parsed source line. `line` has normalised whitespace and no comment, for comparison.
@@ -303,6 +314,9 @@ fn add_source(
         }
     };
     host.packages().require_readable_sources(&file, &lines.to_bytes())?;
+    if args.update_cache {
+        write_note(host, &unfetched_subject(source), Some(String::new()));
+    }
     let existed = host.files().stat_followed(&file)?.is_some();
     let mode = args.mode.clone().filter(|_| !existed).or((!existed).then_some(Mode::Bits(0o644)));
     let entry = Some(Entry::File(Content::of(lines.to_bytes())));

@@ -37,7 +37,7 @@ arguments! {
         redundancies: Option<u64>,
         /// Transport type of the volume.
         transport: Transport = Transport::Tcp,
-        /// Start a newly created volume.
+        /// Start a volume that has never been started.
         start_on_create: bool = true,
         /// Rebalance the volume after adding bricks.
         rebalance: bool = false,
@@ -65,11 +65,23 @@ module! {
 }
 
 /// The current state of a volume.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Volume {
     started: bool,
+    was_never_started: bool,
     bricks: Vec<String>,
     options: Vec<(String, String)>,
+}
+
+impl Volume {
+    /// Returns the state that the later tasks of a plan read.
+    fn to_planned_state(&self) -> Value {
+        Value::map([
+            ("started", Value::Bool(self.started)),
+            ("was_never_started", Value::Bool(self.was_never_started)),
+            ("bricks", Value::from(self.bricks.clone())),
+        ])
+    }
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -133,9 +145,10 @@ fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
                 .map(ToString::to_string)
                 .collect()
         };
-        let started = planned.get("started").is_some_and(Value::truthy);
+        let flag = |key: &str| planned.get(key).is_some_and(Value::truthy);
         return Ok(planned.truthy().then(|| Volume {
-            started,
+            started: flag("started"),
+            was_never_started: flag("was_never_started"),
             bricks: texts("bricks"),
             options: Vec::new(),
         }));
@@ -170,8 +183,10 @@ fn parse_volume_info(text: &str, name: &str) -> Option<Volume> {
             element_texts(part, "value").first()?.to_string(),
         ))
     });
+    let status = element_texts(volume, "statusStr").first().copied();
     Some(Volume {
-        started: element_texts(volume, "statusStr").first() == Some(&"Started"),
+        started: status == Some("Started"),
+        was_never_started: status == Some("Created"),
         bricks: bricks.collect(),
         options: options.collect(),
     })
@@ -219,14 +234,18 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
     arguments.extend(args.force.then(|| "force".to_string()));
     let started = args.start_on_create;
     let change = change.field("state", Value::Null, state_name(started));
-    let planned =
-        Value::map([("started", Value::Bool(started)), ("bricks", Value::from(bricks.to_vec()))]);
-    host.perform_change(change, planned, |host| {
+    let volume = Volume {
+        started,
+        was_never_started: !started,
+        bricks: bricks.to_vec(),
+        options: Vec::new(),
+    };
+    host.perform_change(change, volume.to_planned_state(), |host| {
         let argv: Vec<&str> = arguments.iter().map(String::as_str).collect();
         run_mutating(&argv, host)?;
         if started { run_mutating(&["volume", "start", name], host) } else { Ok(()) }
     })?;
-    Ok(Volume { started, bricks: bricks.to_vec(), options: Vec::new() })
+    Ok(volume)
 }
 
 /// Adds the wanted bricks that the volume lacks, and rebalances if requested. Existing bricks that
@@ -262,10 +281,7 @@ fn add_bricks(
         existing.bricks.clone(),
         all_bricks.clone(),
     );
-    let planned = Value::map([
-        ("started", Value::Bool(existing.started)),
-        ("bricks", Value::from(all_bricks)),
-    ]);
+    let planned = Volume { bricks: all_bricks, ..existing.clone() }.to_planned_state();
     host.perform_change(change, planned, |host| {
         let replicas = args.replicas.filter(|n| *n > 1).map(|n| n.to_string());
         let mut arguments = vec!["volume", "add-brick", name];
@@ -388,6 +404,8 @@ fn start_or_stop(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), 
     let should_run = match args.state {
         State::Started => true,
         State::Stopped => false,
+        // An earlier run may have ended between creating the volume and starting it.
+        State::Present if args.start_on_create && existing.was_never_started => true,
         _ => return Ok(()),
     };
     if existing.started == should_run {
@@ -399,11 +417,8 @@ fn start_or_stop(args: &Args, existing: &Volume, host: &mut Host) -> Result<(), 
         state_name(existing.started),
         state_name(should_run),
     );
-    let planned = Value::map([
-        ("started", Value::Bool(should_run)),
-        ("bricks", Value::from(existing.bricks.clone())),
-    ]);
-    host.perform_change(change, planned, |host| {
+    let planned = Volume { started: should_run, was_never_started: false, ..existing.clone() };
+    host.perform_change(change, planned.to_planned_state(), |host| {
         run_mutating(&["volume", if should_run { "start" } else { "stop" }, name], host)
     })
 }
@@ -473,6 +488,8 @@ esac
             run_task(json!({"bricks": "/1,/2", "rebalance": true}), existing),
             "volume add-brick a me:/2; volume rebalance a start"
         );
+        assert_eq!(run_task(json!({}), &existing.replace("Started", "Created")), "volume start a");
+        assert_eq!(run_task(json!({}), &existing.replace("Started", "Stopped")), "");
         assert_eq!(
             run_task(json!({"quota": "20GB", "directory": "/logs"}), existing),
             "volume quota a limit-usage /logs 20GB"
