@@ -1855,6 +1855,10 @@
   keys: ["*.changed", "*.sources_removed*", "host", "plan"]
   reason: engine removes a source whose line has further options; ansible-core reports it as absent and leaves it.
 - module: "community.general.ini_file"
+  case: 20
+  keys: ["second.changed", "second.msg", "second.size", "host"]
+  reason: The task replaces the value that selects its section. Ansible then adds another section in every run.
+- module: "community.general.ini_file"
   case: 22
   keys: ["*.size", "host"]
   reason: engine keeps the option's indentation.

@@ -75,9 +75,9 @@ contract::module! {
     traits: [writes_file_content, writes_companion_files],
     resources: |task| {
         task.resources(Kind::File, "{path}")
-            .part("setting", "[{section}] {option}")
-            .part("setting", "{option}")
-            .part("section", "{section}")
+            .entry("setting", "[{section}] {option}")
+            .entry("setting", "{option}")
+            .entry("section", "{section}")
     },
     doc: "Sets or removes an option in a section of an INI file, leaving the rest of the file \
           unchanged. An option keeps its indentation, and a new one is indented like the others.\n\n\
@@ -329,7 +329,19 @@ fn parts_to_edit(
     values: &[String],
 ) -> Parts {
     let section = args.section.as_deref().filter(|section| !section.is_empty());
-    let all = section_ranges(entries, section, conditions);
+    let mut all = section_ranges(entries, section, conditions);
+    if all.is_empty() && args.state == State::Present && args.exclusive {
+        // An earlier run may have replaced the value that selects the section.
+        let after_edit = conditions.iter().map(|condition| SectionCondition {
+            option: condition.option.clone(),
+            values: if args.option.as_ref() == Some(&condition.option) {
+                values.to_vec()
+            } else {
+                condition.values.clone()
+            },
+        });
+        all = section_ranges(entries, section, &after_edit.collect::<Vec<_>>());
+    }
     let Some(name) = args.option.as_deref().filter(|_| all.len() > 1) else {
         return Parts { ranges: all, is_ambiguous: false };
     };
@@ -447,7 +459,7 @@ fn apply_edit(
         }
         let condition_values = conditions
             .iter()
-            .filter(|condition| condition.option == *name)
+            .filter(|condition| condition.option == *name && !args.exclusive)
             .flat_map(|condition| &condition.values)
             .filter(|value| !values.contains(value))
             .map(|value| Some(value.as_str()));
@@ -635,6 +647,16 @@ mod tests {
         for (before, args, after) in [
             ("", json!({"section": "a", "option": "o", "value": 1}), "\n[a]\no = 1\n"),
             ("", json!({"option": "o", "value": 1}), "o = 1\n\n"),
+            (
+                "[a]\nx = 1\n[a]\nx = 2\n",
+                json!({"section": "a", "option": "x", "value": 7, "section_has_values": [{"option": "x", "value": 1}]}),
+                "[a]\nx = 7\n[a]\nx = 2\n",
+            ),
+            (
+                "[a]\nx = 2\n",
+                json!({"section": "a", "option": "x", "value": 7, "section_has_values": [{"option": "x", "value": 1}]}),
+                "[a]\nx = 2\n[a]\nx = 7\n",
+            ),
             (
                 "[a]\nx=1\n;y=2\n",
                 json!({"section": "a", "option": "y", "value": "3", "modify_inactive_option": false}),
