@@ -11,6 +11,11 @@
 - name: Update the unit
   import_tasks: unit.yaml
 
+# With this condition on the last task, a failed update would leave that wait pending, although it is no work.
+- name: Note whether the node has restarted
+  set_fact:
+    ethereum_has_restarted: "{{ ethereum_unit is changed }}"
+
 # A node that has just started is checked too, so that one that fails stops the rollout.
 - name: Wait until the node responds
   uri:
@@ -36,4 +41,4 @@
   retries: "{{ ethereum_timeout }}"
   delay: 1
   changed_when: false
-  when: ethereum_unit is changed
+  when: ethereum_has_restarted
