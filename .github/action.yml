@@ -11,13 +11,13 @@ inputs:
     description: What is deployed, as the arguments that `engine diff` and `engine plan` share, such as `-i inventories/prod web.yml db.yml`. Bash evaluates them
     default: ""
   deploy-file:
-    description: A committed file with such arguments, if it exists. Unlike a repository variable, it also reaches the jobs of forks
+    description: A committed file with such arguments. Only `diff` can do without it. Unlike a repository variable, it also reaches the jobs of forks
     default: ""
   commit:
     description: Full ID of the commit that a maintainer has named in a manual run, for `approval` and for `plan` with `pull-request`
     default: ""
   inventory:
-    description: Inventories for `diff` and `plan`, one per line; defaults to hosts.yaml if it exists, or else to those of ansible.cfg
+    description: Inventories for `diff` and `plan`, one per line; defaults to those of ansible.cfg, or else to a file such as hosts.yaml
     default: ""
   playbook:
     description: Playbooks for `diff` and `plan`, one per line; defaults to site.yaml

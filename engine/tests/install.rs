@@ -111,6 +111,26 @@ fn galaxy_content() -> GalaxyConfig {
 const ROLE_AND_COLLECTION: &str = "roles:\n  - name: acme.web\ncollections:\n  - acme.tools\n";
 
 #[test]
+fn a_name_is_added_to_the_requirements_and_locked() {
+    let server = galaxy_content().start();
+    let project = Project::new(&server, "");
+    std::fs::remove_file(project.at("requirements.yml")).unwrap();
+    assert!(project.install_fails("acme.web").contains("--role"));
+    project.install("--check acme.tools");
+    assert!(!project.at("requirements.yml").exists());
+
+    assert!(project.install("acme.tools:<1.2.0").contains("+ collection acme.tools 1.1.0"));
+    project.install("--role acme.web");
+    project.install("acme.tools");
+    assert_eq!(
+        project.read("requirements.yml"),
+        "collections:\n  - name: acme.tools\n    version: <1.2.0\nroles:\n  - src: acme.web\n"
+    );
+    project.remove_installed();
+    assert!(project.install("--locked").contains("3 installed"));
+}
+
+#[test]
 fn installs_the_newest_with_dependencies_and_locks_them() {
     let server = galaxy_content().start();
     let project = Project::new(&server, ROLE_AND_COLLECTION);

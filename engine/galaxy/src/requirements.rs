@@ -1,6 +1,9 @@
 //! Parses `requirements.yml` in every form that Ansible documents.
 
+mod addition;
+
 use super::version::Range;
+pub use addition::Addition;
 use language::diagnostic::{Diagnostic, Result};
 use language::files::file_read_error;
 use language::source::{Source, SourceLocation};
@@ -10,7 +13,7 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 /// The default requirements files, in search order.
-const DEFAULT_FILES: [&str; 6] = [
+pub const DEFAULT_FILES: [&str; 6] = [
     "requirements.yml",
     "requirements.yaml",
     "roles/requirements.yml",
@@ -148,7 +151,8 @@ pub fn install_hint(kind: Kind, name: &str, start_path: &Path) -> Option<String>
         ));
     }
     is_collection_name(name).then(|| {
-        format!("`engine galaxy {} install {name}` installs it from Galaxy", kind.as_str())
+        let option = if kind == Kind::Role { "--role " } else { "" };
+        format!("`engine install {option}{name}` installs it from Galaxy")
     })
 }
 

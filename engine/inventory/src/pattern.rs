@@ -5,6 +5,7 @@ use formats::python_regex::{Flags, Pattern};
 use indexmap::IndexSet;
 use language::diagnostic::{Diagnostic, Result};
 use language::source::Source;
+use protocol::arguments::is_single_typo;
 use std::collections::HashSet;
 
 /// One part of a pattern.
@@ -70,7 +71,34 @@ impl Inventory {
     /// Returns a warning, with a spelling suggestion, for each part of a pattern that matches
     /// nothing.
     pub fn unmatched_pattern_warnings(&self, pattern: &str) -> Vec<Diagnostic> {
-        let names = || self.groups.keys().chain(self.hosts.keys()).map(String::as_str);
+        let warn = |Part { expression: name, .. }: &Part| {
+            Diagnostic::input(format!("no host or group matches `{name}`"))
+                .suggest_similar(name, self.names())
+        };
+        self.unmatched_parts(pattern).iter().map(warn).collect()
+    }
+
+    /// Returns true if a part of a pattern matches nothing, and is a typo away from a host or group.
+    pub fn has_mistyped_part(&self, pattern: &str) -> bool {
+        let without_digits = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "");
+        let is_near = |Part { operator, expression, .. }: &Part| {
+            // `web2` beside `web1` may be a host that a task adds.
+            let may_be_new = |name: &&str| {
+                *operator == Operator::Add && without_digits(name) == without_digits(expression)
+            };
+            let mut names = self.names().filter(|name| !may_be_new(name));
+            names.any(|name| {
+                name.eq_ignore_ascii_case(expression) || is_single_typo(expression, name)
+            })
+        };
+        self.unmatched_parts(pattern).iter().any(is_near)
+    }
+
+    fn names(&self) -> impl Iterator<Item = &str> {
+        self.groups.keys().chain(self.hosts.keys()).map(String::as_str)
+    }
+
+    fn unmatched_parts(&self, pattern: &str) -> Vec<Part> {
         let is_unmatched = |part: &Part| {
             let is_group = self.groups.contains_key(&part.expression);
             let unsliced =
@@ -78,12 +106,7 @@ impl Inventory {
             !is_group && self.matching_hosts(&unsliced).is_ok_and(|hosts| hosts.is_empty())
         };
         let parts = parse_parts(pattern).unwrap_or_default();
-        let warn = |part: &Part| {
-            let warning =
-                Diagnostic::input(format!("no host or group matches `{}`", part.expression));
-            warning.suggest_similar(&part.expression, names())
-        };
-        parts.iter().filter(|p| is_unmatched(p)).map(warn).collect()
+        parts.into_iter().filter(is_unmatched).collect()
     }
 
     /// Returns the hosts that one part of a pattern names by group, host name, glob or regular

@@ -19,6 +19,11 @@ pub struct UnreadableVars {
 }
 
 impl UnreadableVars {
+    /// Fails if the files of the group `all`, which every host needs, could not be read.
+    pub fn require_group_all(&self) -> Result<()> {
+        self.groups.get("all").map_or(Ok(()), |error| Err(Box::new(error.clone())))
+    }
+
     /// Returns true if all variable files could be read.
     pub fn is_empty(&self) -> bool {
         self.groups.is_empty() && self.hosts.is_empty()
@@ -42,14 +47,14 @@ impl UnreadableVars {
 
 impl PlaybookVars {
     /// Reads the variables next to a playbook, and returns errors in individual files separately.
-    /// Every host needs the group `all`, so an error in its files is not deferred.
+    /// An error in the files of the group `all` is not deferred.
     pub fn read_deferring_var_errors(
         playbook_dir: &Path,
         vault: &Arc<Vault>,
     ) -> Result<(PlaybookVars, UnreadableVars)> {
         let (vars, unreadable) = PlaybookVars::read_deferring_all_errors(playbook_dir, vault)?;
-        let error = unreadable.groups.get("all").cloned();
-        error.map_or(Ok((vars, unreadable)), |error| Err(Box::new(error)))
+        unreadable.require_group_all()?;
+        Ok((vars, unreadable))
     }
 
     /// Like [`PlaybookVars::read_deferring_var_errors`], but also defers the errors of the group `all`.

@@ -163,11 +163,23 @@ impl HiddenValues {
 
     /// Collects the values that this process has read so far, and that `plan` must not show.
     pub fn collect(plan: &mut Plan) -> HiddenValues {
+        HiddenValues::collect_with_urls(plan, Vec::new())
+    }
+
+    /// Like `collect`, for a plan that also lists the requests that report no change.
+    pub fn collect_for_document(document: &mut PlanDocument) -> HiddenValues {
+        let names = document.unreported.iter().flatten().map(|entry| &entry.action.name);
+        let urls = names.filter_map(|name| request_url(name)).map(str::to_owned).collect();
+        HiddenValues::collect_with_urls(&mut document.plan, urls)
+    }
+
+    fn collect_with_urls(plan: &mut Plan, mut urls: Vec<String>) -> HiddenValues {
         let (mut private_text, mut shown_lines) = (IndexSet::new(), HashSet::new());
         texts::edit_plan(plan, &mut |text, place| {
             if place == Place::Private {
                 private_text.insert(text.clone());
             }
+            urls.extend(request_url(text).map(str::to_owned));
         });
         for field in texts::changes(plan).flat_map(|change| &change.fields) {
             let diff =
@@ -179,10 +191,13 @@ impl HiddenValues {
         let is_shown = |_: &str, text: &str| {
             text.lines().any(|line| !line.is_empty() && shown_lines.contains(line))
         };
-        HiddenValues::collect_from(
-            outside::texts(&is_shown),
-            &Vec::from_iter(private_text).join("\n"),
-        )
+        let texts = outside::texts(&is_shown);
+        // The path of a webhook is its only credential, and may look like any other.
+        let has_path = |url: &&str| url.splitn(4, '/').nth(3).is_some_and(|path| !path.is_empty());
+        let values = texts.outside.iter().map(|value| value.text.trim()).filter(has_path);
+        let webhooks = values.filter(|value| urls.iter().any(|url| url.starts_with(value)));
+        private_text.extend(webhooks.map(str::to_owned));
+        HiddenValues::collect_from(texts, &Vec::from_iter(private_text).join("\n"))
     }
 
     /// Collects the values that may be secret wherever they go.
@@ -220,7 +235,7 @@ impl HiddenValues {
     }
 
     /// Leaves out the controller's values that are not named like secrets. A terminal belongs to the user
-    /// who has supplied them, but its text may end up in a job's log.
+    /// who has supplied them.
     #[must_use]
     pub fn for_terminal(&self) -> HiddenValues {
         let is_hidden =
@@ -351,8 +366,10 @@ impl HiddenValues {
                         .map(|line| if line.starts_with('-') { &hidden } else { line })
                         .collect();
                 }
-            } else if matches!(before, Value::Str(_) | Value::List(_) | Value::Map(_))
-                && !is_unknown(before)
+            } else if matches!(
+                before,
+                Value::Str(_) | Value::Int(_) | Value::List(_) | Value::Map(_)
+            ) && !is_unknown(before)
                 && !is_metadata(name)
                 && self.occur_in(&after.to_string())
             {
@@ -405,6 +422,12 @@ impl HiddenValues {
             }
         }
     }
+}
+
+/// Returns the URL in the name of a request, such as `POST https://example.org/deploy`.
+fn request_url(name: &str) -> Option<&str> {
+    let (method, url) = name.split_once(' ')?;
+    (method.bytes().all(|byte| byte.is_ascii_uppercase()) && url.starts_with("http")).then_some(url)
 }
 
 fn may_have_placeholder(text: &str) -> bool {

@@ -1,7 +1,7 @@
 //! Explains what has changed since a plan was created: which lines of a file, and why a host
 //! differs.
 
-use super::{Plan, PlannedChange, PlannedResult};
+use super::{Plan, PlannedChange, PlannedPlay, PlannedResult, Totals};
 use crate::event::Status;
 use crate::unified_diff::diff_lines;
 use protocol::kind::Kind;
@@ -175,6 +175,33 @@ pub fn host_mismatch_reason(
         (_, _, Some(_), None) => Some("could not be reached when the plan was made".to_owned()),
         _ => None,
     }
+}
+
+/// Returns the waves of each play that has changes but no host left, if a later play has changes on a
+/// remaining host. Those may rely on the skipped ones, as a deployment relies on its migration.
+pub fn skipped_prerequisites(
+    plan: &Plan,
+    is_lost: impl Fn(&str) -> bool,
+) -> impl Iterator<Item = &[PlannedPlay]> {
+    let has_work = |wave: &PlannedPlay, includes: &dyn Fn(&str) -> bool| {
+        let mut totals = Totals::default();
+        let rows = wave.tasks.iter().flat_map(|task| &task.hosts);
+        rows.filter(|(host, _)| includes(host)).for_each(|(_, row)| totals.add_result(row));
+        totals.has_work()
+    };
+    let last_with_work = plan.plays.iter().rposition(|it| has_work(it, &|host| !is_lost(host)));
+    let earlier = &plan.plays[..last_with_work.map_or(0, |index| index + 1)];
+    earlier.chunk_by(|_, next| next.wave.as_ref().is_some_and(|wave| wave.number > 1)).filter(
+        move |waves| {
+            waves.iter().flat_map(|wave| &wave.hosts).all(|host| is_lost(host))
+                && waves.iter().any(|wave| has_work(wave, &|_| true))
+        },
+    )
+}
+
+/// Returns the message for a play that [`skipped_prerequisites`] has found.
+pub fn describe_skipped_play(name: &str) -> String {
+    format!("no host is left for the play `{name}`, and later plays may rely on its changes")
 }
 
 /// Returns true if a plan has found a host unreachable, failing, or with a service that is down.

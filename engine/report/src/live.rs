@@ -285,6 +285,11 @@ impl ProgressDisplay {
                 })
             );
         }
+        if result.status == Status::Skipped
+            && let Some(reason) = skip_reason(result)
+        {
+            let _ = write!(line, "\n{}", indent_lines(&escape_multiline(&reason)));
+        }
         // A task that failed partway may have left changes behind.
         let is_partly_applied = failed && result.changes.iter().any(Change::is_persistent);
         let lists_changes = {
@@ -389,6 +394,13 @@ impl ProgressDisplay {
         let elapsed = self.started.elapsed();
         format!("\n{}\n", final_report::format_totals(counts, elapsed, self.result_paint()))
     }
+}
+
+/// Returns why a task was skipped. The result of a `no_log` task has no reason.
+fn skip_reason(result: &TaskResult) -> Option<String> {
+    let field = |name: &str| result.value.get(name).map(ToString::to_string);
+    let condition = field("false_condition").map(|condition| format!("`{condition}` is false"));
+    condition.or_else(|| ["skip_reason", "skipped_reason", "msg"].into_iter().find_map(field))
 }
 
 /// Returns true if this is a successful result of the `debug` module.

@@ -108,6 +108,7 @@ impl Run {
                 let occurrence = PlayOccurrence { number, ..occurrence };
                 let dir =
                     occurrence.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
+                self.fleet.forget_changed_variable_files(&dir);
                 self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 if entered_dirs.insert(dir.clone()) {
                     self.fleet

@@ -74,6 +74,8 @@ pub struct Fleet {
     /// The variable files next to the current playbook that could not be read.
     unreadable_playbook_vars: RwLock<UnreadableVars>,
     playbook_files: Mutex<Option<playbook_dir::PlaybookFiles>>,
+    /// The variable files next to each playbook, by its directory.
+    parsed_files: Mutex<HashMap<std::path::PathBuf, playbook_dir::ParsedFiles>>,
     /// False while every variable file is readable, so that tasks can check without taking locks.
     has_unreadable: AtomicBool,
     /// Set in a plan that predicts an apply, as opposed to Ansible's check mode.
@@ -239,6 +241,7 @@ impl Fleet {
             has_unreadable: AtomicBool::new(!inventory.unreadable_vars().is_empty()),
             unreadable_playbook_vars: RwLock::default(),
             playbook_files: Mutex::default(),
+            parsed_files: Mutex::default(),
             inventory: RwLock::new(inventory),
             playbook_vars: RwLock::default(),
             extra,

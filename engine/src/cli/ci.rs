@@ -72,7 +72,7 @@ impl Ci {
     pub(super) fn run(&self) -> CommandResult {
         match &self.job {
             Job::Install(install) => install.run(),
-            Job::Diff(job) => review::diff(job, &Deployment::read(&job.deployment)?),
+            Job::Diff(job) => review::diff(job, &Deployment::read_for_diff(&job.deployment)?),
             Job::Plan(job) => review::plan(job, &Deployment::read(&job.deployment)?),
             Job::Apply(job) => apply::run(job, &Deployment::read(&job.deployment)?),
         }

@@ -7,6 +7,7 @@ use super::modules::BuiltinModule;
 use super::setup::inventory::read_inventory;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, VaultOptions};
 use super::setup::session::Session;
+use crate::cli::setup::options::InventorySearch;
 use clap::{Arg, Command, ValueHint};
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 use clap_complete::env::{CompleteEnv, Shells};
@@ -83,6 +84,7 @@ fn confined_inventory_options() -> Option<InventoryOptions> {
     Some(InventoryOptions {
         inventory: words.windows(2).filter_map(source).collect(),
         vault: VaultOptions { received: Some(Vec::new()), ..VaultOptions::default() },
+        search: InventorySearch::Silent,
         ..InventoryOptions::default()
     })
 }

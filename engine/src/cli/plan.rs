@@ -23,6 +23,7 @@ use report::plan::overview::Overview;
 use report::plan::text::Style;
 use report::plan::{html, junit, markdown, text};
 use run::apply::{HostExit, Run};
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use terminal::escape;
@@ -246,8 +247,9 @@ impl Plan {
                 }
             }
             self.rules.check(&session, &mut document)?;
-            let secrets = HiddenValues::collect(&mut document.plan);
-            let unprinted = if self.show.is_text() { &secrets.for_terminal() } else { &secrets };
+            let secrets = HiddenValues::collect_for_document(&mut document);
+            let is_on_terminal = self.show.is_text() && std::io::stdout().is_terminal();
+            let unprinted = if is_on_terminal { &secrets.for_terminal() } else { &secrets };
             unprinted.hide_in_saved_plan(&mut document);
             let condensed_plan =
                 self.show.is_text().then(|| without_repeated_failures(&document.plan)).flatten();

@@ -10,6 +10,7 @@ use super::setup::options::{
 use super::setup::runtime::runtime;
 use super::setup::session::Session;
 use super::undo;
+use crate::cli::setup::options::InventorySearch;
 use data_encoding::HEXLOWER;
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind};
 use language::files::project::Project;
@@ -533,6 +534,7 @@ fn restore_options(
         ..hosts.vault.clone()
     };
     let hosts = InventoryOptions {
+        search: InventorySearch::Off,
         inventory: command.inventory.clone(),
         limit: command.limit.clone(),
         vault,

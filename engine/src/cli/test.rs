@@ -8,6 +8,8 @@ use super::exit::CommandResult;
 use super::machines::MachineScope;
 use super::plan::{run_exit_code, run_plan};
 use super::rules::{EXIT_REJECTED, InventoryRules, destructive_test_violation};
+use super::setup::config::Config;
+use super::setup::inventory::configured_sources;
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions};
 use super::setup::passwords::enable_answer_cache;
 use super::setup::runtime::runtime;
@@ -84,6 +86,12 @@ impl Test {
         }
         enable_answer_cache();
         let session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
+        let is_named =
+            !self.hosts.inventory.is_empty() || !configured_sources(&Config::read()).is_empty();
+        if let Some(found) = session.inventory_sources.first().filter(|_| self.yes && !is_named) {
+            let error = Diagnostic::input(format!("the test would break the hosts of `{found}`"));
+            return Err(vec![error.hint(format!("if they are disposable, pass `-i {found}`"))]);
+        }
         let hosts = session.require_selected_hosts("all")?;
         if InventoryRules::for_session(&session)
             .report_first_violation(&hosts, destructive_test_violation)?

@@ -29,11 +29,24 @@ fn a_mistyped_tag_is_reported_before_any_task_runs() {
         assert!(output.contains(error) && !output.contains("Drop the database"), "{output}");
         assert_eq!(output.matches("did you mean `destroy`?").count(), 1, "{output}");
     }
+    Project::with_tasks(" [{debug: , tags: deploy}]").run(1, "apply --yes --tags deplyo");
+    // A file with another name may have this tag.
     let output = project().run(0, "plan --tags packges");
     assert!(
         output.contains("which `--tags` names") && output.contains("did you mean `packages`?"),
         "{output}"
     );
+}
+
+#[test]
+fn a_mistyped_part_of_a_limit_is_an_error() {
+    let project = project();
+    let output = project.run(1, "plan -i localhost,primary --limit all:!primray");
+    assert!(output.contains("did you mean `primary`?"), "{output}");
+    project.run(1, "plan -i localhost,web1 --limit all:!web2");
+    project.run(0, "plan -i localhost,web1 -c local --limit localhost,web2");
+    // Some inventories have a group only while it has hosts.
+    project.run(0, "plan -i localhost,primary -c local --limit all:!maintenance");
 }
 
 #[test]

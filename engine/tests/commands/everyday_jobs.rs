@@ -118,3 +118,72 @@ fn short_help_leaves_out_connection_options() {
     assert!(short.contains("--limit") && !short.contains("--bus") && long.contains("--bus"));
     assert!(short.lines().count() <= 65, "{short}");
 }
+
+const LOCAL_HOSTS: &str = "all: {hosts: {web: {ansible_connection: local}}}";
+
+#[test]
+fn every_command_finds_the_only_inventory_and_names_it() {
+    let site = "- {hosts: all, gather_facts: false, tasks: [copy: {dest: out, content: x}]}";
+    let project = Project::new(&[("site.yaml", site), ("hosts.yaml", LOCAL_HOSTS)]);
+    // This is no inventory.
+    project.write("hosts", "127.0.0.1 localhost\n");
+    for command in
+        ["plan", "apply --yes", "drift", "history", "inventory", "run all -m ping", "check"]
+    {
+        let printed = project.run(0, command);
+        assert_eq!(printed.matches("Inventory: hosts.yaml\n").count(), 1, "{command}: {printed}");
+    }
+    assert!(project.run(1, "test --yes").contains("pass `-i hosts.yaml`"));
+    assert_eq!(project.lines("out"), ["x"]);
+
+    project.write("inventory.ini", "db\n");
+    let printed = project.run(1, "apply --yes");
+    assert!(printed.contains("Choose hosts.yaml or inventory.ini with `-i`"), "{printed}");
+    project.write("ansible.cfg", "[defaults]\ninventory = inventory.ini\n");
+    let printed = project.run(0, "inventory --graph");
+    assert!(printed.contains("db") && printed.contains("Inventory: inventory.ini\n"), "{printed}");
+}
+
+#[test]
+fn a_saved_plan_does_not_search_for_an_inventory() {
+    let project = Project::with_tasks(" [copy: {dest: out, content: '{{ word | default(1) }}'}]");
+    project.run(0, "plan --out plan.json");
+    project.write("hosts.yaml", "all: {vars: {word: 2}}");
+    project.run(0, "apply plan.json");
+    assert_eq!(project.lines("out"), ["1"]);
+}
+
+#[test]
+fn the_reason_for_a_skipped_task_can_be_found_by_its_name() {
+    let project = Project::with_tasks(
+        "
+    - {name: Install nginx, copy: {dest: out, content: x}, when: workers > 2}
+    - {name: cleanup, file: {path: old, state: absent}, when: workers > 3}
+    - {name: 'Last: all of it', file: {path: older, state: absent}, when: workers > 4}
+  vars: {workers: 1}",
+    );
+    let printed = project.run(0, "apply --yes -v");
+    assert!(printed.contains("`workers > 2` is false"), "{printed}");
+    for name in ["Install nginx", "cleanup", "Last: all of it"] {
+        let mut explain =
+            launcher::isolated(project.path(""), project.path(""), project.path(".state"));
+        let printed = launcher::run(explain.args(["explain", "localhost", name]), 0);
+        assert!(printed.contains(name) && printed.contains("workers"), "{printed}");
+    }
+    project.run(1, "explain localhost claenup");
+}
+
+#[test]
+fn the_history_names_handlers_and_limits() {
+    let site = "- hosts: all
+  gather_facts: false
+  tasks: [{copy: {dest: out, content: '{{ word }}'}, notify: Reload it, tags: copy}]
+  handlers: [{name: Reload it, file: {path: reloaded, state: touch}}]";
+    let project = Project::new(&[("site.yaml", site), ("hosts.yaml", LOCAL_HOSTS)]);
+    project.run(0, "apply --yes -e word=a --limit web");
+    let history = project.run(0, "history -v");
+    assert!(history.contains("with --limit") && !history.contains("partial"), "{history}");
+    assert!(history.contains("# Reload it"), "{history}");
+    project.run(0, "apply --yes -e word=b --limit web --tags copy");
+    assert!(project.run(0, "history").contains("partial"));
+}

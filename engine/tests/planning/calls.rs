@@ -45,8 +45,8 @@ fn known_arguments_are_shown_and_enforced_whatever_else_is_unknown() {
     ] {
         let project = Project::with_tasks(&format!("{PROBE}\n    - {task}"));
         project.write("more.yaml", format!("- copy: {{dest: out, content: \"{value}\"}}"));
-        let plan = project.run_with(0, "plan --out plan.json", &[("DATABASE", "staging")]);
-        let unfolded = || project.run_with(0, "plan -v", &[("DATABASE", "staging")]);
+        let plan = project.run_on_terminal("plan --out plan.json", &[("DATABASE", "staging")]);
+        let unfolded = || project.run_on_terminal("plan -v", &[("DATABASE", "staging")]);
         let plan = if task.contains("rescue") { unfolded() } else { plan };
         assert!(plan.contains("staging"), "{task}\n{plan}");
         project.run_with(5, "apply plan.json", &[("DATABASE", "live")]);

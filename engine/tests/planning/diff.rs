@@ -18,6 +18,7 @@ mod safety;
 mod settings;
 mod snapshots;
 mod standalone_roles;
+mod statements;
 mod unknowns;
 mod written;
 

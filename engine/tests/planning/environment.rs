@@ -46,10 +46,11 @@ fn values_stay_out_of_every_report_and_the_plan_applies() {
     project.write("gaps", "canary-before\n0\n");
     let run = |code, command: &str| project.run_with(code, command, &[VALUE, TOKEN]);
     let file = |name| project.lines(name).join("\n");
-    for format in ["markdown", "html", "json", "junit"] {
+    for format in ["text", "markdown", "html", "json", "junit"] {
         assert_hidden(&run(0, &format!("plan -i hosts --format {format}")));
     }
-    let text = run(0, "plan -i hosts --out plan.json --record facts.json");
+    let text = project
+        .run_on_terminal("plan -i hosts --out plan.json --record facts.json", &[VALUE, TOKEN]);
     assert!(text.contains(VALUE.1) && !text.contains(TOKEN.1), "{text}");
     assert_hidden(&(file("plan.json") + &file("facts.json")));
     let shown = project.run(0, "show plan.json");

@@ -149,3 +149,21 @@ fn the_work_of_a_background_job_is_not_taken_for_a_hotfix() {
     project.run(0, "apply plan.json");
     assert_eq!(project.lines("out"), ["managed"]);
 }
+
+#[test]
+fn a_hotfix_for_a_later_play_stops_its_host_before_the_next_change() {
+    let play = |host: &str, task: &str| {
+        format!("- {{hosts: {host}, gather_facts: false, tasks: [{task}]}}\n")
+    };
+    let copy = |name: &str| play("web", &format!("copy: {{content: x, dest: ./{name}}}"));
+    // To `web`, the task of `db` is somebody else's change.
+    for (target, code) in [("unrelated", 0), ("last", 5)] {
+        let hotfix = play("db", &format!("shell: echo hotfix >{target}"));
+        let site = [copy("first"), hotfix, copy("first"), copy("new"), copy("last")].concat();
+        let project = Project::new(&[("site.yaml", &site), ("first", "x"), ("last", "x")]);
+        project.run(0, "plan -i web,db -c local site.yaml --out plan.json");
+        let printed = project.run(code, "apply plan.json --forks 1");
+        assert_eq!(project.lines(target), ["hotfix"], "{printed}");
+        assert_eq!(project.path("new").exists(), code == 0, "{printed}");
+    }
+}

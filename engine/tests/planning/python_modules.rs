@@ -123,7 +123,7 @@ fn a_guess_is_still_held_to_its_arguments() {
 
 #[test]
 fn a_change_that_check_mode_misses_is_reported() {
-    for (option, code) in [("", 0), ("--strict", 5)] {
+    for option in ["", "--strict"] {
         let project = project(
             "
     - setting: {path: colour, value: green}
@@ -135,9 +135,9 @@ fn a_change_that_check_mode_misses_is_reported() {
         );
         project.write("library/setting.py", module);
         project.run(0, "plan --out plan.json");
-        let apply = project.run(code, format!("apply plan.json {option}").trim_end());
+        let apply = project.run(5, format!("apply plan.json {option}").trim_end());
         assert!(apply.contains("although the module's check mode reported no change"), "{apply}");
-        assert_eq!(project.path("later").exists(), code == 0);
+        assert_eq!(project.path("later").exists(), option.is_empty());
     }
 }
 

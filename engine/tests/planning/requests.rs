@@ -133,3 +133,11 @@ fn an_undo_restores_a_saved_response_and_lists_a_write() {
     assert!(undo.contains("`Announce`"), "{undo}");
     assert_eq!(project.lines("out"), ["earlier"]);
 }
+
+#[test]
+fn a_webhook_from_outside_the_repository_is_not_published() {
+    let project = Project::with_tasks(" [uri: {url: '{{ hook }}', method: POST}]");
+    let plan = "plan -e hook=http://127.0.0.1:9/deploy/bluehorse --format markdown --out plan.json";
+    let published = project.run(0, plan) + &project.lines("plan.json").concat();
+    assert!(published.contains("POST") && !published.contains("bluehorse"), "{published}");
+}

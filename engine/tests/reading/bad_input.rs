@@ -337,6 +337,7 @@ fn hosts_that_do_not_match() {
     page.add("part_of_pattern", plan("- hosts: web1,db\n  gather_facts: false\n"));
     let directory = Directory::with_file("site.yaml", "- hosts: all\n");
     page.add("limit", directory.engine(&["plan", "-i", "hosts", "-l", "wbe1", "site.yaml"]));
+    std::fs::remove_file(directory.file("hosts", "")).unwrap();
     page.add("no_inventory", directory.engine(&["plan", "site.yaml"]));
     directory.file("hosts", "web1\nweb2\n");
     directory.file("site.yaml", "- hosts: web1\n");

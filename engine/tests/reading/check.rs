@@ -126,7 +126,7 @@ fn parallel_is_an_argument_of_gather_facts_but_not_of_setup() {
 fn undefined_names_are_errors_only_with_a_known_inventory() {
     let files = [
         ("site.yaml", "- hosts: all\n  tasks:\n    - debug: {msg: \"{{ port }} {{ colour }}\"}\n"),
-        ("hosts", "web1 port=80\n"),
+        ("staging", "web1 port=80\n"),
         ("group_vars/web/colour.yml", "colour: red\n"),
     ];
     let directory = directory_with(&files[..2]);
@@ -135,7 +135,7 @@ fn undefined_names_are_errors_only_with_a_known_inventory() {
     not defined here, so the caller must define: colour, port
     1 task in 1 file: nothing wrong
     ");
-    assert_snapshot!(check(directory.path(), &["-i", "hosts", "--format", "json"]), @r#"
+    assert_snapshot!(check(directory.path(), &["-i", "staging", "--format", "json"]), @r#"
     exit 1
     {
       "version": 1,
@@ -157,16 +157,16 @@ fn undefined_names_are_errors_only_with_a_known_inventory() {
       "files": 1
     }
     "#);
-    assert!(check(directory.path(), &["-i", "hosts", "-e", "colour=red"]).starts_with("exit 0"));
+    assert!(check(directory.path(), &["-i", "staging", "-e", "colour=red"]).starts_with("exit 0"));
     let site = "- hosts: all\n  tasks:\n    - block:\n        - debug: {msg: \"{{ colour }}\"}\n      when: port == 443\n";
     std::fs::write(directory.path().join("site.yaml"), site).unwrap();
-    let output = check(directory.path(), &["-i", "hosts"]);
+    let output = check(directory.path(), &["-i", "staging"]);
     assert!(
         output.starts_with("exit 0\nwarning: the variable `colour` is not defined anywhere\n"),
         "{output}"
     );
     let directory = directory_with(&files);
-    assert!(check(directory.path(), &["-i", "hosts"]).starts_with("exit 0"));
+    assert!(check(directory.path(), &["-i", "staging"]).starts_with("exit 0"));
 }
 
 #[test]
@@ -259,7 +259,7 @@ fn filters_and_tests_must_exist() {
       |
     4 |     - debug: msg="{{ 1 | too_json }} {{ 2 | some.where.else }}"
       |              ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^^
-    hint: `engine galaxy collection install some.where` installs its collection
+    hint: `engine install some.where` installs its collection
 
     error: there is no test `ood`
      --> site.yml:5:13

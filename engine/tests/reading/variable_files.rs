@@ -62,3 +62,18 @@ fn a_host_with_incomplete_variables_is_never_used() {
         }
     }
 }
+
+#[test]
+fn a_later_play_reads_the_variable_files_that_a_task_has_written() {
+    let play =
+        |task: &str| format!("- {{hosts: localhost, gather_facts: false, tasks: [{task}]}}\n");
+    let site = [
+        play("copy: {content: 'colour: blue', dest: ./group_vars/all/a.yaml}"),
+        play("copy: {content: 'size: 2', dest: ./group_vars/all/b.yaml}"),
+        play("copy: {content: '{{ colour }} {{ size }}', dest: ./out}"),
+    ];
+    let project =
+        Project::new(&[("site.yaml", &site.concat()), ("group_vars/all/a.yaml", "colour: grey")]);
+    project.run(0, "apply --yes");
+    assert_eq!(project.lines("out"), ["blue 2"]);
+}

@@ -73,6 +73,24 @@ fn a_value_is_hidden_by_its_source_its_name_or_its_destination() {
 }
 
 #[test]
+fn a_secret_that_is_a_number_is_hidden_too() {
+    let project = Project::with_tasks(
+        "
+    - {shell: 'echo {} >keys.json; echo keys.json', register: created}
+    - config_keys: {path: '{{ created.stdout }}', set: {pin: '{{ db_password }}'}}
+    - ini_file: {path: '{{ created.stdout }}.ini', section: db, option: pin, value: '{{ db_password }}'}",
+    );
+    let options = r#" -e {"db_password":48151623}"#;
+    let published = publish(&project, options);
+    assert!(!published.contains("48151623"), "{published}");
+    assert!(published.contains("(from variable db_password)"), "{published}");
+    project.run(0, &format!("apply plan.json{options}"));
+    for file in ["keys.json", "keys.json.ini"] {
+        assert!(project.lines(file).concat().contains("48151623"), "{file}");
+    }
+}
+
+#[test]
 fn an_ordinary_file_shows_what_a_private_one_hides() {
     let project = project("version", "0600");
     let second =
@@ -81,7 +99,9 @@ fn an_ordinary_file_shows_what_a_private_one_hides() {
     let published = publish(&project, " -e version=4711");
     assert!(published.contains("+version 4711"), "{published}");
     assert!(published.contains("+login = (from variable version)"), "{published}");
-    assert!(project.run(0, "plan -v site.yaml -e version=4711").contains("login = 4711"));
+    let plan = "plan -v site.yaml -e version=4711";
+    assert!(project.run_on_terminal(plan, &[]).contains("login = 4711"));
+    assert!(!project.run(0, plan).contains("login = 4711"), "a log may be public");
     project.run(0, "apply plan.json -e version=4711");
 }
 

@@ -119,7 +119,7 @@ fn the_undo_of_a_tree_keeps_an_edited_file_and_can_be_undone() {
     let project = project_with_tree(COPY);
     project.run(0, "apply --yes");
     let history: serde_json::Value =
-        serde_json::from_str(&project.run(0, "history --format json")).unwrap();
+        serde_json::from_str(&project.run(0, "history -i hosts --format json")).unwrap();
     project.write("out/070", "file XX\n");
     let edited = contents(&project, "out");
     let log = project.run_with(2, "undo --yes", &[("ENGINE_LOG", "debug")]);

@@ -67,6 +67,18 @@ impl Project {
         text
     }
 
+    /// Like `run_with`, for a command that succeeds with its output on a terminal.
+    #[track_caller]
+    pub(crate) fn run_on_terminal(&self, arguments: &str, environment: &[(&str, &str)]) -> String {
+        let spawn =
+            "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
+        let python = std::process::Command::new("python3");
+        let mut command =
+            launcher::isolate(python, self.0.path(), self.0.path(), self.path(".state"));
+        command.args(["-c", spawn, launcher::ENGINE]).args(arguments.split(' '));
+        launcher::run(command.env("NO_COLOR", "1").envs(environment.iter().copied()), 0)
+    }
+
     /// Runs an undo as on another controller, which must name the run that its plan shows.
     #[track_caller]
     pub(crate) fn run_named_undo(&self, code: i32, arguments: &str) -> String {

@@ -69,7 +69,7 @@ const KNOWN_ERRORS: &[(&str, &str, &[&str])] = &[
     (
         "Permission denied",
         "HOST refused the login",
-        &["check `ansible_user` and `ansible_ssh_private_key_file`, or set `ansible_password`"],
+        &["check `ansible_user` and `ansible_ssh_private_key_file`"],
     ),
     (
         "Bad owner or permissions",
@@ -176,12 +176,23 @@ pub(crate) fn unreachable_error(host: &str, ssh: &Ssh, stderr_text: &str) -> Dia
                 "check `ansible_user` and `ansible_password`; sshd may also forbid passwords"
                     .to_owned(),
             ];
+        } else if accepts_passwords(stderr_text) {
+            let hint =
+                "the host accepts passwords: pass `-k` to enter one, or set `ansible_password`";
+            error = error.hint(hint);
         }
         if let Some(user) = &ssh.user {
             error.summary = format!("{host}{LOGIN_REFUSED_MESSAGE} of `{user}`");
         }
     }
     error
+}
+
+/// Reads the methods that ssh lists after a refused login, as in `Permission denied (publickey,password).`
+fn accepts_passwords(stderr_text: &str) -> bool {
+    let lists = stderr_text.split("Permission denied (").skip(1);
+    let mut methods = lists.filter_map(|rest| rest.split(')').next()).flat_map(|it| it.split(','));
+    methods.any(|method| matches!(method, "password" | "keyboard-interactive"))
 }
 
 /// Returns true if the host is one of the inventory's virtual machines, and is not running. Such a
@@ -349,6 +360,14 @@ mod tests {
             unreachable_error("web", &ssh, "Host key verification failed").hints[0]
                 .contains("ssh-keyscan HOST-1 >>")
         );
+    }
+
+    #[test]
+    fn a_password_is_suggested_only_if_the_host_accepts_one() {
+        assert!(accepts_passwords("me@web: Permission denied (publickey,password).\r\n"));
+        assert!(!accepts_passwords(
+            "Your password is yours.\nme@web: Permission denied (publickey)."
+        ));
     }
 
     #[test]

@@ -250,6 +250,8 @@ impl Host {
         let result = work(self);
         self.overlay = overlay;
         self.memory.swap_plan_state(&mut cache);
+        // The plan of the same task usually has the same queries.
+        self.memory.query_outputs.splice(..0, cache.query_outputs);
         result
     }
 

@@ -51,6 +51,8 @@ pub struct ModuleRun {
     pub follows_planned_programs: bool,
     /// True if each recursive change is planned as one change.
     pub summarises_trees: bool,
+    /// True if only the changes are used, to compare them with those at another time.
+    pub is_recheck: bool,
     /// The request under whose ID changes may be streamed before the response.
     pub streamed_request: Option<u64>,
     /// True in a plan with `--observe`.

@@ -39,6 +39,9 @@ pub struct HostRun {
     /// True if all of the project's tasks for this host ran, so that any missing task is no longer
     /// declared.
     pub complete: bool,
+    /// True if only `--limit` keeps the run from being complete.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub limited: bool,
     /// Other names under which earlier runs recorded these tasks. Their entries are adopted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub formerly: Vec<TaskOwner>,

@@ -60,6 +60,7 @@ fn inspect(
         has_secrets: request.secrecy.has_secrets,
         // A running service keeps adding files to its directories.
         summarises_trees: is_about_present,
+        is_recheck: is_about_present,
         observed_command: request.planning.observed_command.clone().filter(|_| is_about_present),
         ..ModuleRun::default()
     });

@@ -572,6 +572,14 @@ class WholeFlow(ActionTest):
         self.assertEqual(len(left_out), 1, left_out)
         self.assertIn("part-1` on web-1: in `inventories/staging", left_out[0])
 
+    def test_only_a_diff_runs_without_its_deploy_file(self) -> None:
+        options = {"deploy-file": "deplyo", "comment": "false"}
+        self.merge(self.commit("colour = red"), owner="ops")
+        self.assertIn("`deplyo` does not exist", self.action(code=0, command="diff", **options).log)
+        self.assertIn("`deplyo` does not exist", self.action(code=1, command="plan", **options).log)
+        self.event["event_name"] = "pull_request_target"
+        self.assertIn("use pull_request", self.action(code=1, command="diff", **options).log)
+
     def test_cancelling_the_job_stops_the_apply(self) -> None:
         self.commit_slow_deployment()
         # The runner sends SIGINT to the step's own process, and SIGTERM 7.5 seconds later.

@@ -57,6 +57,9 @@ class WorkspaceTest(unittest.TestCase):
         self.cancel: Callable[[subprocess.Popen[bytes]], None] | None = None
         self.git("init", "-q")
         (self.checkout / "hosts.yaml").write_text("web: {hosts: {web-1: {ansible_connection: local}}}\n")
+        (self.checkout / ".github").mkdir()
+        (self.checkout / ".github/engine-deploy").touch()
+        self.git("add", ".github")
         self.base = self.commit("colour = green")
 
     def uninstall_engine(self) -> None:

@@ -229,7 +229,7 @@ pub(crate) fn moved_name(kind: &str, name: &str) -> Option<String> {
 /// name has no collection, or the collection is installed near one of the directories in `bases`.
 pub(crate) fn install_hint(kind: &str, name: &str, bases: &[impl AsRef<Path>]) -> Option<String> {
     let collection = missing_collection(kind, name, bases)?;
-    Some(format!("`engine galaxy collection install {collection}` installs its collection"))
+    Some(format!("`engine install {collection}` installs its collection"))
 }
 
 /// Returns the collection of a plugin, unless it has none or is installed near one of `bases`.

@@ -79,6 +79,8 @@ pub struct AllowanceUse {
     pub task: String,
     /// The resource, and what happens to it.
     pub change: String,
+    /// True if nothing allowed the change, which became known only afterwards.
+    pub is_unreviewed: bool,
 }
 
 /// How the call that wants to make a change compares with the plan.
@@ -186,6 +188,18 @@ impl Guard {
         let review = Arc::new(self.build_review(task, host, state));
         state.running.insert(task.id, review.clone());
         review
+    }
+
+    /// Returns false if the task can make no change, unless the operator approves it.
+    pub fn may_permit_changes(&self, task: &TaskInfo, host: &str) -> bool {
+        let mut hosts = lock(&self.hosts);
+        let state = hosts.entry(host.to_owned()).or_default();
+        // `task_review` would keep a review that the host's earlier tasks may still extend.
+        let review = state.running.get(&task.id).cloned();
+        let review = review.unwrap_or_else(|| Arc::new(self.build_review(task, host, state)));
+        review.permit().changes().next().is_some()
+            || review.calls().highest_grant() > Some(Grant::ListedChanges)
+            || !matches!(self.entry_of(task, host, state, &review), Entry::Task)
     }
 
     fn build_review(&self, task: &TaskInfo, host: &str, state: &HostState) -> TaskReview {
@@ -382,6 +396,7 @@ impl Guard {
             host: host.to_owned(),
             task: format!("{} ({})", task.name, task.place),
             change: difference::describe(&load_change(change)),
+            is_unreviewed: false,
         }));
         true
     }
@@ -491,6 +506,7 @@ impl Guard {
             host: host.to_owned(),
             task: format!("{} ({})", task.name, task.place),
             change: format!("{} ({CAUSE})", difference::describe(&change)),
+            is_unreviewed: review.calls().highest_grant() < Some(Grant::IfReached),
         }));
     }
 

@@ -46,7 +46,7 @@ fn is_displayed_correctly(planned: &PlannedField, current: &PlannedField) -> boo
         if text.is_some_and(|text| matches_shown_part(&planned.to_string(), text)) {
             return true;
         }
-        let (planned, current) = (planned.redacted().to_json(), current.to_json());
+        let [planned, current] = [&planned.redacted(), current].map(|it| with_digits(it).to_json());
         planned == current || !is_known && planned == Value::unknown("").to_json()
     };
     match (&planned.diff, &current.diff) {
@@ -78,6 +78,18 @@ fn is_displayed_correctly(planned: &PlannedField, current: &PlannedField) -> boo
         }
         (None, Some(_)) => !is_after_known || !is_before_known,
         (Some(_), None) => !is_before_known,
+    }
+}
+
+/// Turns integers into strings, which is how a saved plan gets back those that it has hidden.
+fn with_digits(value: &Value) -> Value {
+    match value {
+        Value::Int(_) | Value::BigInt(_) => value.to_string().into(),
+        Value::List(items) => Value::list(items.iter().map(with_digits)),
+        Value::Map(entries) => {
+            Value::map(entries.iter().map(|(key, item)| (key.to_string(), with_digits(item))))
+        }
+        _ => value.clone(),
     }
 }
 

@@ -69,8 +69,12 @@ pub(super) fn edit_plan(plan: &mut Plan, edit: Edit<'_>) {
             let place = if is_metadata(&field.name) { Place::Open } else { content };
             edit(&mut field.name, own);
             let edit = &mut |text: &mut String| edit(text, place);
-            field.before = edit_value(&field.before, edit);
-            field.after = edit_value(&field.after, edit);
+            for value in [&mut field.before, &mut field.after] {
+                // A count of files must stay a number, because rules depend on it.
+                if !(is_metadata(&field.name) && matches!(value, Value::Int(_))) {
+                    *value = edit_value(value, edit);
+                }
+            }
             if let Some(diff) = &mut field.diff {
                 *diff = diff.split_inclusive('\n').map(|line| edit_diff_line(line, edit)).collect();
             }
@@ -97,9 +101,11 @@ fn edit_value(value: &Value, edit: EditText<'_>) -> Value {
             let entry = |(key, item)| (edit_value(key, edit), edit_value(item, edit));
             entries.iter().map(entry).collect::<Map>().into()
         }
-        Value::BigInt(_) | Value::Temporal(_) => {
-            let edited = edit_value(&value.to_string().into(), edit);
-            if edited.as_str() == value.scalar_text() { value.clone() } else { edited }
+        Value::Int(_) | Value::BigInt(_) | Value::Temporal(_) => {
+            let original = value.to_string();
+            let mut text = original.clone();
+            edit(&mut text);
+            if text == original { value.clone() } else { text.into() }
         }
         _ => value.clone(),
     }

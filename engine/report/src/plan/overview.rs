@@ -214,15 +214,11 @@ impl<'a> Overview<'a> {
         let count = hosts.len();
         hosts.retain(|host| placeholder_hosts.iter().all(|placeholder| placeholder != host));
         let real = match hosts.len() {
-            0 => return "hosts of an inventory that was not read".to_owned(),
+            0 => return "hosts that are not known".to_owned(),
             real_count if real_count > 1 && !names_all => format!("{real_count} hosts"),
             _ => format_hosts_abbreviated(&hosts),
         };
-        if hosts.len() < count {
-            real + " and on hosts of an inventory that was not read"
-        } else {
-            real
-        }
+        if hosts.len() < count { real + " and on hosts that are not known" } else { real }
     }
 
     /// Returns a phrase such as `reboots web-1`, if any host may be rebooted. It is not escaped.

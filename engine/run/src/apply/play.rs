@@ -340,6 +340,7 @@ async fn run_selected(
             }
         }
     }
+    run.stop_if_play_was_skipped(occurrence.number, &name, &hosts);
     Ok(())
 }
 
@@ -383,7 +384,9 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
     let mut failed = count_failed(run, &batch.instance.batch);
     if failed > 0 && batch.has_fatal_failure.load(Ordering::Relaxed) {
         // A fatal failure also counts for hosts that have already left with `meta: end_host`.
-        failed = batch.instance.batch.len();
+        // As in Ansible, it spares later plays if a host had failed before. A fatal refusal does not.
+        let is_refusal = batch.instance.batch.iter().any(|host| run.has_deviated(host));
+        failed = if is_refusal { batch.size() } else { batch.instance.batch.len() };
     }
     (failed, batch.play_ended.load(Ordering::Relaxed))
 }

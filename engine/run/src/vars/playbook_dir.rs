@@ -8,6 +8,7 @@ use language::locks::{lock, write};
 use language::plugins::{add_base_dir, search_path_generation};
 use language::vars_plugins;
 use language::vault::Vault;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -21,18 +22,75 @@ pub(super) struct PlaybookFiles {
     search_path_generation: usize,
 }
 
+/// The variable files of a directory as they were read. Parsing them for each play would be slow.
+pub(super) struct ParsedFiles {
+    stamps: Vec<FileStamp>,
+    vars: PlaybookVars,
+    unreadable: UnreadableVars,
+}
+
+/// A file's path, inode and time of its last change.
+type FileStamp = (PathBuf, u64, i64, i64);
+
+/// Returns a value that differs after any change to a directory's variable files.
+fn stamps_of(directory: &Path) -> Vec<FileStamp> {
+    let mut pending = vec![directory.join("group_vars"), directory.join("host_vars")];
+    let mut stamps = Vec::new();
+    // Reading the files reports the errors.
+    while let Some(path) = pending.pop() {
+        let Ok(file) = path.metadata() else { continue };
+        if file.is_dir() {
+            let entries = path.read_dir().into_iter().flatten().flatten();
+            let visible = entries.filter(|it| !it.file_name().as_encoded_bytes().starts_with(b"."));
+            pending.extend(visible.map(|entry| entry.path()));
+        }
+        stamps.push((path, file.ino(), file.ctime(), file.ctime_nsec()));
+    }
+    stamps
+}
+
 impl Fleet {
-    /// Reads the variables for a playbook's directory and switches to them. Errors in individual
-    /// files and plugins are deferred to `check_variable_files`.
+    /// Switches to the variables for a playbook's directory. Errors in individual files and plugins
+    /// are deferred to `check_variable_files`.
     pub(crate) fn enter_playbook_dir(&self, directory: &Path, vault: &Arc<Vault>) -> Result<()> {
-        self.switch_to(directory, PlaybookVars::read_deferring_var_errors(directory, vault)?);
-        Ok(())
+        self.enter_dir_to_list(directory, vault)?;
+        lock(&self.playbook_files).iter().try_for_each(|files| files.unreadable.require_group_all())
     }
 
     /// Like `enter_playbook_dir`, for a listing. That uses no host, so it needs no file to be readable.
     pub(crate) fn enter_dir_to_list(&self, directory: &Path, vault: &Arc<Vault>) -> Result<()> {
-        self.switch_to(directory, PlaybookVars::read_deferring_all_errors(directory, vault)?);
+        let is_current = lock(&self.parsed_files).contains_key(directory)
+            && lock(&self.playbook_files).as_ref().is_some_and(|it| it.directory == directory);
+        // What is computed from all hosts' variables stays valid. Plugins run for each play.
+        if is_current && vars_plugins::sources().is_empty() {
+            self.record_change();
+        } else {
+            self.switch_to(directory, self.parsed_files(directory, vault)?);
+        }
         Ok(())
+    }
+
+    /// Makes the next play read a directory's variable files again, if a task has changed them.
+    pub(crate) fn forget_changed_variable_files(&self, directory: &Path) {
+        let mut parsed = lock(&self.parsed_files);
+        if parsed.get(directory).is_some_and(|files| files.stamps != stamps_of(directory)) {
+            parsed.remove(directory);
+        }
+    }
+
+    fn parsed_files(
+        &self,
+        directory: &Path,
+        vault: &Arc<Vault>,
+    ) -> Result<(PlaybookVars, UnreadableVars)> {
+        if let Some(files) = lock(&self.parsed_files).get(directory) {
+            return Ok((files.vars.clone(), files.unreadable.clone()));
+        }
+        let stamps = stamps_of(directory);
+        let (vars, unreadable) = PlaybookVars::read_deferring_all_errors(directory, vault)?;
+        let files = ParsedFiles { stamps, vars: vars.clone(), unreadable: unreadable.clone() };
+        lock(&self.parsed_files).insert(directory.to_owned(), files);
+        Ok((vars, unreadable))
     }
 
     fn switch_to(&self, directory: &Path, (vars, unreadable): (PlaybookVars, UnreadableVars)) {

@@ -9,7 +9,7 @@ use crate::cli::plan::run_exit_code;
 use crate::cli::setup::runtime::runtime;
 use crate::cli::setup::session::Session;
 use crate::cli::{confirm, rules};
-use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING};
+use language::diagnostic::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_PENDING, EXIT_STALE};
 use plan::Recorder;
 use plan::compare::Guard;
 use plan::event::{Observer, Observers};
@@ -146,7 +146,11 @@ impl Apply {
         if interrupted.load(Ordering::Relaxed) {
             return Ok(EXIT_INTERRUPTED);
         }
+        // Stopping the host would not revert such a change, and would leave it halfway.
+        let has_unreviewed_change =
+            guard.iter().flat_map(|guard| guard.allowance_uses()).any(|it| it.is_unreviewed);
         Ok(match run_exit_code(&run) {
+            EXIT_DONE if has_unreviewed_change => EXIT_STALE,
             EXIT_DONE if run.has_undecided_resources() => EXIT_PENDING,
             code => code,
         })

@@ -11,9 +11,11 @@ use language::diagnostic::{
 };
 use language::files::trust::distrust_reason;
 use plan::document::is_saved_plan;
+use plan::staleness::{describe_skipped_play, skipped_prerequisites};
 use report::plan::overview::Overview;
 use report::plan::text;
 use run::apply::PruneSettings;
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use terminal::output::{eprint, print};
@@ -119,6 +121,8 @@ impl Apply {
                 _ => EXIT_STALE,
             });
         }
+        // The saved plan has the play's name without the values that it hides.
+        require_prerequisites(&saved.plan, &stale_hosts)?;
         if self.needs_confirmation() {
             let summary = undo.as_ref().map(|(_, summary)| summary);
             print(&summary.map(undo::format_heading).unwrap_or_default());
@@ -159,5 +163,18 @@ impl Apply {
             Some((scope, _)) => undo::report_partial_undo(&scope, outcome),
             None => outcome,
         }
+    }
+}
+
+/// Fails if the stale hosts would leave out a whole play that later plays may rely on.
+fn require_prerequisites(plan: &plan::Plan, stale_hosts: &[String]) -> Result<(), Vec<Diagnostic>> {
+    let stale_hosts: HashSet<&str> = stale_hosts.iter().map(String::as_str).collect();
+    match skipped_prerequisites(plan, |host| stale_hosts.contains(host)).next() {
+        None => Ok(()),
+        Some(waves) => Err(vec![
+            Diagnostic::new(Kind::Stale, describe_skipped_play(&waves[0].name))
+                .note("nothing was changed")
+                .hint("plan again, and have it reviewed"),
+        ]),
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn report_allowance_uses(guard: &Guard) {
             "Not in the plan, but needed after an earlier command, package, service or module:\n",
         );
     }
-    for AllowanceUse { host, task, change } in uses {
+    for AllowanceUse { host, task, change, .. } in uses {
         let line = format!("  {host}  {change}  # {task}");
         eprint(&format!("{}\n", terminal::escape::escape_single_line(&line)));
     }

@@ -1,18 +1,19 @@
 //! What a project deploys: the arguments that its diffs, plans and applies share.
 
 use super::Result;
+use crate::cli::setup::config::Config;
+use crate::cli::setup::inventory::{configured_sources, inventory_sources};
+use crate::cli::setup::options::InventoryOptions;
 use language::diagnostic::Diagnostic;
 use std::path::{Path, PathBuf};
-
-/// The inventory of a job that names none.
-const DEFAULT_INVENTORY: &str = "hosts.yaml";
+use terminal::output::eprint;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct DeploymentOptions {
     /// What is deployed: arguments of `engine plan`, one per line
     #[arg(long, value_name = "LINES", default_value = "", allow_hyphen_values = true)]
     deploy: String,
-    /// A file with more such arguments, quoted as in a shell, if it exists
+    /// A file with more such arguments, quoted as in a shell
     #[arg(long, value_name = "FILE")]
     deploy_file: Option<PathBuf>,
     /// More inventories, one per line
@@ -21,6 +22,12 @@ pub(super) struct DeploymentOptions {
     /// More playbooks, one per line
     #[arg(long, value_name = "LINES", default_value = "")]
     playbook: String,
+}
+
+impl DeploymentOptions {
+    fn missing_file(&self) -> Option<&Path> {
+        self.deploy_file.as_deref().filter(|path| !path.exists())
+    }
 }
 
 pub(super) struct Deployment {
@@ -35,18 +42,41 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = String> {
 
 impl Deployment {
     pub(super) fn read(options: &DeploymentOptions) -> Result<Deployment> {
+        if let Some(path) = options.missing_file() {
+            let error = Diagnostic::input(format!("`{}` does not exist", path.display()));
+            let hint = "commit what you deploy to that file, such as `-i hosts.yaml site.yaml`";
+            return Err(vec![error.hint(hint)]);
+        }
+        Deployment::read_existing(options)
+    }
+
+    /// A diff changes nothing, so a project can use it before it has stated what it deploys.
+    pub(super) fn read_for_diff(options: &DeploymentOptions) -> Result<Deployment> {
+        if let Some(path) = options.missing_file() {
+            let path = path.display();
+            eprint(&format!(
+                "`{path}` does not exist, so the report cannot list what is not deployed.\n"
+            ));
+        }
+        Deployment::read_existing(options)
+    }
+
+    fn read_existing(options: &DeploymentOptions) -> Result<Deployment> {
         let mut stated: Vec<String> = lines(&options.deploy).collect();
         if let Some(path) = options.deploy_file.as_ref().filter(|path| path.exists()) {
             stated.extend(read_words(path)?);
         }
-        let mut inventories: Vec<String> = lines(&options.inventory).collect();
         let is_stated = !stated.is_empty();
-        if inventories.is_empty() && !is_stated && Path::new(DEFAULT_INVENTORY).exists() {
-            inventories.push(DEFAULT_INVENTORY.to_owned());
-        }
-        let inventories = inventories.iter().map(|source| format!("--inventory={source}"));
+        let inventories = lines(&options.inventory).map(|source| format!("--inventory={source}"));
         let arguments = inventories.chain(stated).chain(lines(&options.playbook)).collect();
-        Ok(Deployment { arguments, is_stated })
+        let mut deployment = Deployment { arguments, is_stated };
+        let config = Config::read();
+        // Left alone, a diff would cover every inventory of the repository.
+        if deployment.inventories().is_empty() && configured_sources(&config).is_empty() {
+            let found = inventory_sources(&InventoryOptions::default(), &config);
+            deployment.arguments.splice(..0, found.iter().map(|it| format!("--inventory={it}")));
+        }
+        Ok(deployment)
     }
 
     pub(super) fn extra_vars(&self) -> Vec<&str> {

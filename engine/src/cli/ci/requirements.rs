@@ -3,6 +3,7 @@
 use super::deployment::lines;
 use super::{git, run_engine};
 use crate::cli::exit::CommandResult;
+use galaxy::requirements::DEFAULT_FILES;
 use language::diagnostic::{Diagnostic, EXIT_DONE};
 use language::source::Source;
 use language::yaml::Node;
@@ -11,14 +12,6 @@ use std::process::Stdio;
 use terminal::output::eprint;
 use terminal::paint::Paint;
 
-const DEFAULT_FILES: [&str; 6] = [
-    "requirements.yml",
-    "requirements.yaml",
-    "roles/requirements.yml",
-    "roles/requirements.yaml",
-    "collections/requirements.yml",
-    "collections/requirements.yaml",
-];
 /// The requirements in these directories are not those of the project.
 const FOREIGN_DIRECTORIES: [&str; 8] =
     ["ansible_collections", "docs", "example", "examples", "molecule", "tasks", "test", "tests"];

@@ -15,6 +15,7 @@ use terminal::output::eprint;
 use terminal::paint::Paint;
 
 const LIVE_PLAN: &str = "**Live plan** of the approved commit, merged into the default branch. A new push needs a new approval.";
+const UNKNOWN_REMAINDER: &str = "**The change may affect more than is deployed:** `engine diff --affected` failed. Run it to see why.";
 /// The part of a comment's size for the diff that is folded below its report.
 const FOLD_SHARE: usize = 3;
 
@@ -42,7 +43,7 @@ pub(super) fn plan(job: &JobOptions, deployment: &Deployment) -> CommandResult {
     if job.plan.exists() {
         std::fs::remove_file(&job.plan).map_err(|error| write_error(&job.plan, &error))?;
     }
-    let mut remainder = Remainder::default();
+    let mut remainder = Remainder { is_unknown: job.live, ..Remainder::default() };
     let arguments: Vec<&str> = deployment.arguments.iter().map(String::as_str).collect();
     if job.live
         && let (code, Some(deployed)) = run_diff(job, &arguments, false)?
@@ -89,6 +90,8 @@ struct Remainder {
     undeployed: Vec<Entry>,
     /// The diff to fold below the report.
     diff: Option<PlanDocument>,
+    /// True if a diff has failed, so that `undeployed` may be incomplete.
+    is_unknown: bool,
 }
 
 impl Remainder {
@@ -97,13 +100,15 @@ impl Remainder {
         // With other facts, the same change could have another name.
         let snapshot = job.arguments.iter().skip_while(|word| *word != "--snapshot").take(2);
         arguments.extend(snapshot.map(String::as_str));
-        let mut diffs = Vec::from_iter(run_diff(job, &arguments, false)?.1);
+        let mut diffs = vec![run_diff(job, &arguments, false)?.1];
         let inventories = deployment.inventories();
-        if !inventories.is_empty() && !diffs.iter().any(|it| undeployed::covers(it, deployed)) {
-            diffs.extend(run_diff(job, &[arguments, inventories].concat(), false)?.1);
+        let is_covered = diffs.iter().flatten().any(|it| undeployed::covers(it, deployed));
+        if !inventories.is_empty() && !is_covered {
+            diffs.push(run_diff(job, &[arguments, inventories].concat(), false)?.1);
         }
-        let mut remainder = Remainder::default();
-        for diff in diffs {
+        let mut remainder =
+            Remainder { is_unknown: diffs.iter().any(Option::is_none), ..Remainder::default() };
+        for diff in diffs.into_iter().flatten() {
             let entries = undeployed::find(&diff, deployed);
             if !entries.is_empty() {
                 remainder.undeployed.extend(entries);
@@ -179,8 +184,12 @@ fn report(job: &JobOptions, mut document: PlanDocument, remainder: Remainder) ->
             "\n<details><summary>What the request itself changes</summary>\n\n{text}\n</details>\n"
         );
     }
-    let heading =
-        if job.live { format!("{MARKER}\n{LIVE_PLAN}\n\n") } else { format!("{MARKER}\n") };
+    let mut heading = format!("{MARKER}\n");
+    for (applies, line) in [(job.live, LIVE_PLAN), (remainder.is_unknown, UNKNOWN_REMAINDER)] {
+        if applies {
+            heading += &format!("{line}\n\n");
+        }
+    }
     let room = job.max_bytes.saturating_sub(heading.len() + fold.len());
     job.write_file("plan.html", &render(&document, Format::Html, room)?)?;
     job.write_comment(&(heading + &render(&document, Format::Markdown, room)? + &fold))

@@ -1,6 +1,7 @@
 //! What the process that evaluates a revision receives from its parent, and returns to it.
 
 use super::survey::{Discovery, SurveyRequest, Target};
+use crate::cli::setup::options::InventorySearch;
 use crate::cli::setup::options::{
     ConnectionOptions, InventoryOptions, PlaybookOptions, VaultOptions,
 };
@@ -111,6 +112,7 @@ impl EvaluationRequest {
         });
         let vault = VaultOptions { received: Some(secrets.collect()), ..VaultOptions::default() };
         let hosts = InventoryOptions {
+            search: InventorySearch::Off,
             inventory: self.inventory,
             limit: self.limit,
             vault,

@@ -10,7 +10,7 @@ use galaxy::lock::{Lock, read_python_packages};
 use galaxy::manifest::SignaturePolicy;
 use galaxy::package::Package;
 use galaxy::python::imports_ansible;
-use galaxy::requirements::{self, Kind, Requirement};
+use galaxy::requirements::{self, Addition, Kind, Requirement};
 use galaxy::{InstallResult, Installer, servers};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use language::diagnostic::{Diagnostic, EXIT_DONE, Kind as ErrorKind};
@@ -25,11 +25,19 @@ use terminal::prompt::ProgressTarget;
 
 /// Install the roles and collections listed in `requirements.yml`.
 ///
-/// The installed versions are recorded in `requirements.lock`, next to the requirements file.
+/// Any names are added to that file first. The installed versions are recorded in `requirements.lock`,
+/// next to it.
 /// Commit the lock file so that everyone installs the same versions, and use `--upgrade` to update
 /// them.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Install {
+    /// Collections to add to the requirements file, each given as `namespace.name[:VERSIONS]`, a URL
+    /// or a path
+    #[arg(value_name = "NAME", conflicts_with = "locked")]
+    names: Vec<String>,
+    /// Add roles instead, each optionally followed by `,VERSION` and `,NAME`
+    #[arg(long, requires = "names")]
+    role: bool,
     /// Requirements file to read (repeatable) [default: `requirements.yml` in the current
     /// directory, `roles/` and `collections/`]
     #[arg(short = 'r', long = "requirements", value_name = "FILE")]
@@ -256,9 +264,9 @@ pub(crate) fn read_requirements_files(
             ErrorKind::Usage,
             "there is no `requirements.yml` here, in `roles` or in `collections`",
         );
-        return Err(vec![
-            error.hint("pass the file with `-r FILE`, or install a single collection with `engine galaxy collection install NAME`"),
-        ]);
+        return Err(vec![error.hint(
+            "pass the file with `-r FILE`, or add a collection with `engine install NAME`",
+        )]);
     };
     let mut all_requirements = Vec::new();
     for file in &found {
@@ -274,11 +282,14 @@ impl Install {
         let has_python_code = imports_ansible(Path::new("."));
         let has_no_requirements_file =
             self.files.is_empty() && requirements::default_files(Path::new("")).is_empty();
-        let (required, path) = if has_no_requirements_file && has_python_code {
+        let needs_no_file = has_python_code || !self.names.is_empty();
+        let (mut required, path) = if has_no_requirements_file && needs_no_file {
             (Vec::new(), PathBuf::from("requirements.lock"))
         } else {
             read_requirements_files(&self.files)?
         };
+        let addition = self.addition(&required)?;
+        required.extend(addition.iter().flat_map(|it| it.requirements.iter().cloned()));
         let lock = Lock::read(&path)?;
         let python =
             PythonPackages { locked: read_python_packages(&path)?, only_locked: self.locked };
@@ -311,7 +322,8 @@ impl Install {
             ..InstallerOptions::default()
         };
         installer_options.with_installer(|installer| {
-            let mut packages = installer.resolve(&required)?;
+            let mut packages =
+                installer.resolve(&required).map_err(|error| self.suggest_role(*error))?;
             let needs_python = |packages: &[&Package]| {
                 has_python_code
                     || packages.iter().any(|package| has_python_imports(installer, package))
@@ -324,6 +336,13 @@ impl Install {
             installer.fetch_missing(&mut packages, &required)?;
             let after = Lock::of(&packages);
             let results = installer.install(packages)?;
+            if let Some(addition) = &addition {
+                addition.save()?;
+                for added in &addition.requirements {
+                    let name = escape_single_line(&added.display_name()).to_string();
+                    print(&format!("added {name} to `{}`\n", addition.path.display()));
+                }
+            }
             if !self.locked {
                 after.write(&path)?;
             }
@@ -340,6 +359,19 @@ impl Install {
             print(&format_summary(&results, &fetched.report, &before, &after, written));
             Ok(EXIT_DONE)
         })
+    }
+
+    /// Returns the requirements file with the names on the command line, if there are any.
+    fn addition(&self, listed: &[Requirement]) -> Result<Option<Addition>, Box<Diagnostic>> {
+        let kind = if self.role { Kind::Role } else { Kind::Collection };
+        let file = self.files.first().map(PathBuf::as_path);
+        (!self.names.is_empty()).then(|| Addition::new(kind, &self.names, file, listed)).transpose()
+    }
+
+    /// The names of roles and collections look the same.
+    fn suggest_role(&self, error: Diagnostic) -> Vec<Diagnostic> {
+        let may_be_role = !self.names.is_empty() && !self.role;
+        vec![if may_be_role { error.hint("to add a role, pass `--role`") } else { error }]
     }
 
     /// Shows what would be installed.

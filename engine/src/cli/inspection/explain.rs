@@ -27,6 +27,8 @@ const FORMAT_VERSION: u32 = 1;
 /// Tasks are evaluated for at most this many hosts that the question does not require.
 const MAX_EVALUATED_HOSTS: usize = 100;
 
+const NAME_HINT: &str = "write a variable as `nginx.sites[0].name`, and a resource as `/etc/motd` or `'unit nginx.service'`";
+
 /// Trace a variable's value, or the tasks that manage a resource.
 ///
 /// For a variable, prints its value, the definition that wins, those that it overrides, and the
@@ -38,8 +40,8 @@ pub(in crate::cli) struct Explain {
     /// Host, group or host pattern
     #[arg(value_name = "HOSTS")]
     pattern: String,
-    /// Variable, such as `nginx_port` or `nginx.sites[0].name`, or resource, such as
-    /// `/etc/nginx/nginx.conf` or `unit nginx.service` [default: the variables that `--task` reads]
+    /// Variable, such as `nginx_port` or `nginx.sites[0].name`; resource, such as
+    /// `/etc/nginx/nginx.conf` or `unit nginx.service`; or task name [default: the variables that `--task` reads]
     #[arg(value_name = "NAME", required_unless_present = "task")]
     name: Option<String>,
     /// Explain as seen by the tasks with this name, or at `FILE:LINE`; `*` and `?` are wildcards
@@ -108,17 +110,38 @@ enum EvaluationScope {
 impl Explain {
     pub(in crate::cli) fn run(&self) -> CommandResult {
         language::offline::enable();
-        let subject = self.subject()?;
+        let subject = self.subject();
+        if let (Subject::Tasks, Some(name)) = (&subject, &self.name)
+            && (self.task.is_some() || !self.has_playbook())
+        {
+            let error = Diagnostic::input(format!("`{name}` is neither a variable nor a resource"));
+            return Err(vec![error.hint(NAME_HINT)]);
+        }
+        let task =
+            self.task.clone().or(self.name.clone().filter(|_| matches!(subject, Subject::Tasks)));
         let mut session = self.open_session(&subject)?;
         let question = Question {
             hosts: self.selected_hosts(&session)?,
             subject,
-            task: self.task.clone(),
+            task,
             extra_vars: session.extra_var_definitions()?,
         };
-        let explanation = self.build_explanation(&mut session, &question)?;
+        let mut explanation = self.build_explanation(&mut session, &question)?;
+        // A task's name may look like a variable or a resource.
+        if !is_answered(&explanation)
+            && question.task.is_none()
+            && question.hosts.len() <= MAX_EVALUATED_HOSTS
+            && !session.has_inline_playbook()
+        {
+            let question =
+                Question { subject: Subject::Tasks, task: self.name.clone(), ..question.clone() };
+            let of_tasks = self.build_explanation(&mut session, &question)?;
+            if is_answered(&of_tasks) {
+                explanation = of_tasks;
+            }
+        }
         if explanation.values.is_empty() && explanation.tasks.is_empty() {
-            return Err(vec![self.no_task_error(&question.subject, explanation.notes)]);
+            return Err(vec![self.no_task_error(&question, explanation.notes)]);
         }
         match self.format {
             Format::Text => print(&text::render(&explanation, Paint::stdout())),
@@ -128,38 +151,27 @@ impl Explain {
                 explanation: &explanation,
             }),
         }
-        let has_value = explanation.values.iter().chain(&explanation.task_values).any(|answer| {
-            matches!(
-                answer.result.evaluation,
-                Evaluation::Known { .. } | Evaluation::Unknown { .. }
-            )
-        });
-        Ok(if has_value || !explanation.tasks.is_empty() { EXIT_DONE } else { EXIT_INPUT })
+        Ok(if is_answered(&explanation) { EXIT_DONE } else { EXIT_INPUT })
     }
 
-    /// Parses the `NAME` argument as a variable or a resource. Without it, tasks are explained.
-    fn subject(&self) -> Result<Subject, Vec<Diagnostic>> {
-        let Some(name) = &self.name else { return Ok(Subject::Tasks) };
+    /// Parses the `NAME` argument as a variable or a resource. Otherwise, tasks are explained.
+    fn subject(&self) -> Subject {
+        let Some(name) = &self.name else { return Subject::Tasks };
         if let Some(reference) = Reference::parse(name) {
-            return Ok(Subject::Variable(reference));
+            return Subject::Variable(reference);
         }
         if name.starts_with(['/', '~']) {
-            return Ok(Subject::Resource(ResourcePattern { kind: "*".into(), name: name.clone() }));
+            return Subject::Resource(ResourcePattern { kind: "*".into(), name: name.clone() });
         }
         let has_kind = |resource: &ResourcePattern| {
             resource.kind.chars().all(|c| c.is_alphanumeric() || c == '_')
         };
-        name.parse::<ResourcePattern>().ok().filter(has_kind).map(Subject::Resource).ok_or_else(
-            || {
-                let error =
-                    Diagnostic::input(format!("`{name}` is neither a variable nor a resource"));
-                vec![
-                    error
-                        .hint("write a variable as `nginx_port` or `nginx.sites[0].name`")
-                        .hint("write a resource as `/etc/motd` or `'unit nginx.service'`"),
-                ]
-            },
-        )
+        name.parse().ok().filter(has_kind).map_or(Subject::Tasks, Subject::Resource)
+    }
+
+    fn has_playbook(&self) -> bool {
+        !self.playbook.playbooks.is_empty()
+            || has_default_playbook(&inventory_sources(&self.hosts, &Config::read()))
     }
 
     /// Opens a session for the playbooks, or for an empty play if there are none and only a
@@ -183,10 +195,7 @@ impl Explain {
         // A speculatively prepared task would see values that turn out to be wrong.
         let connection = ConnectionOptions { lockstep: true, ..self.connection.clone() };
         let needs_playbook = self.task.is_some() || !matches!(subject, Subject::Variable(_));
-        let mut session = if needs_playbook
-            || !playbooks.is_empty()
-            || has_default_playbook(&inventory_sources(&hosts, &Config::read()))
-        {
+        let mut session = if needs_playbook || self.has_playbook() {
             Session::open(&hosts, &playbook, &connection, false)?
         } else {
             // Variables such as `playbook_dir` and `ansible_host` exist only in a play.
@@ -218,7 +227,7 @@ impl Explain {
     fn evaluation_scope(&self, session: &Session, question: &Question) -> EvaluationScope {
         let (inventory, limit) = session.inventory_and_limit();
         let is_about_plays =
-            self.task.is_none() && matches!(question.subject, Subject::Variable(_));
+            question.task.is_none() && matches!(question.subject, Subject::Variable(_));
         let is_small = inventory.hosts.len() <= MAX_EVALUATED_HOSTS;
         if is_about_plays && question.hosts.len() > MAX_EVALUATED_HOSTS {
             EvaluationScope::Plays
@@ -261,14 +270,18 @@ impl Explain {
         }
     }
 
-    fn no_task_error(&self, subject: &Subject, notes: Vec<String>) -> Diagnostic {
+    fn no_task_error(&self, question: &Question, notes: Vec<String>) -> Diagnostic {
         let pattern = &self.pattern;
-        let task = self.task.as_deref().unwrap_or_default();
-        let error = match (subject, &self.name) {
+        let task = question.task.as_deref().unwrap_or_default();
+        let error = match (&question.subject, &self.name) {
             (Subject::Resource(_), Some(name)) => {
                 Diagnostic::input(format!("no task manages `{name}` on `{pattern}`"))
                     .hint("write the resource as a plan shows it; `*` and `?` are wildcards")
             }
+            (Subject::Tasks, Some(name)) => Diagnostic::input(format!(
+                "`{name}` is neither a variable, a resource nor a task on `{pattern}`"
+            ))
+            .hint(NAME_HINT),
             _ => Diagnostic::input(format!("no task on `{pattern}` matches `{task}`"))
                 .hint("pass the task's name or its `FILE:LINE`; `*` and `?` are wildcards"),
         };
@@ -279,6 +292,18 @@ impl Explain {
             error
         }
     }
+}
+
+/// Returns true if a task was found, or a variable has a value.
+fn is_answered(explanation: &Explanation) -> bool {
+    let mut values = explanation.values.iter().chain(&explanation.task_values);
+    !explanation.tasks.is_empty()
+        || values.any(|answer| {
+            matches!(
+                answer.result.evaluation,
+                Evaluation::Known { .. } | Evaluation::Unknown { .. }
+            )
+        })
 }
 
 /// Evaluates the playbooks once, without hosts.

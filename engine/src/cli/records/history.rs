@@ -112,6 +112,8 @@ fn format_host_runs(runs: &[PastRun], paint: Paint, lists_tasks: bool) -> String
             count_labels.push("undo".to_owned());
         } else if *is_destroy {
             count_labels.push("destroy".to_owned());
+        } else if host_run.limited {
+            count_labels.push(paint.dim("with --limit"));
         } else if !host_run.complete && host_run.failed == 0 {
             // A failure already implies that the run was incomplete.
             count_labels.push(paint.dim("partial"));
@@ -144,7 +146,7 @@ fn history_json(
 ) -> serde_json::Map<String, serde_json::Value> {
     let host_json = |(host, runs): &(String, Vec<PastRun>)| {
         let runs = runs.iter().map(|past| {
-let (run, host_run, commit) = (&past.run, &past.result, past.commit.as_ref());
+            let (run, host_run, commit) = (&past.run, &past.result, past.commit.as_ref());
             serde_json::json!({
                 "id": run.id, "project": run.project, "by": run.by, "began": run.began, "ended": run.ended,
                 "ok": host_run.ok, "changed": host_run.changed, "failed": host_run.failed, "complete": host_run.complete,

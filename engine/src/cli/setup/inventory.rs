@@ -1,20 +1,58 @@
 //! Finds and reads the inventory that the options or the configuration name, and checks `--limit`.
 
 use super::config::Config;
-use super::options::InventoryOptions;
+use super::default_inventory;
+use super::options::{InventoryOptions, InventorySearch};
 use inventory::{Inventory, ReadOptions, Unmatched};
 use language::diagnostic::Diagnostic;
+use language::files::checkout::relative_path;
 use language::template::Binding;
 use language::vault::Vault;
 use run::vars::parse_extra_vars;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
+use terminal::escape::escape_single_line;
+use terminal::output::eprint;
 
-/// Returns the inventory sources from `-i`, or else from `ANSIBLE_INVENTORY` or `ansible.cfg`.
+/// Returns the inventory sources from `-i`, or else from the configuration, or else the only inventory
+/// in the current directory.
 pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> Vec<String> {
     if !options.inventory.is_empty() {
         return options.inventory.clone();
     }
+    let configured = configured_sources(config);
+    // Ansible's commands look no further.
+    if options.lenient || options.search == InventorySearch::Off {
+        return configured;
+    }
+    let announce = |text: &str| {
+        static ANNOUNCEMENT: Once = Once::new();
+        if options.search == InventorySearch::Announced {
+            ANNOUNCEMENT
+                .call_once(|| eprint(&format!("Inventory: {}\n", escape_single_line(text))));
+        }
+    };
+    // The setting may come from a forgotten variable or from the home directory.
+    if !configured.is_empty() {
+        let short = |source: &String| relative_path(Path::new(source)).display().to_string();
+        announce(&configured.iter().map(short).collect::<Vec<_>>().join(", "));
+        return configured;
+    }
+    match default_inventory::find().as_slice() {
+        [] => Vec::new(),
+        [name] => {
+            announce(name);
+            vec![(*name).to_owned()]
+        }
+        names => {
+            announce(&format!("none. Choose {} with `-i`.", names.join(" or ")));
+            Vec::new()
+        }
+    }
+}
+
+/// Returns the inventory sources from `ANSIBLE_INVENTORY` or `ansible.cfg`.
+pub(crate) fn configured_sources(config: &Config) -> Vec<String> {
     let Some(text) = config.text("ANSIBLE_INVENTORY", "defaults", "inventory") else {
         return Vec::new();
     };
@@ -84,7 +122,7 @@ pub(super) fn read_options(
     })
 }
 
-/// Fails if `--limit` selects no host. Otherwise returns a warning for each part that matches no
+/// Fails if `--limit` selects no host, or has a typo. Otherwise returns a warning for each part that matches no
 /// host, unless `host_pattern_mismatch` ignores such parts or makes them errors.
 pub(super) fn check_limit(
     inventory: &Inventory,
@@ -105,6 +143,10 @@ pub(super) fn check_limit(
             error.hints.extend(warning.hints);
         }
         return Err(vec![error]);
+    }
+    // A mistyped exclusion would change the very host that it names.
+    if !inventory.reading.lenient && inventory.has_mistyped_part(limit) {
+        return Err(unmatched);
     }
     Ok(unmatched)
 }

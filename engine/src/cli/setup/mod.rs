@@ -2,6 +2,7 @@
 
 pub(crate) mod config;
 mod config_file;
+pub(crate) mod default_inventory;
 mod engine_section;
 pub(crate) mod guest_panics;
 pub(crate) mod inventory;

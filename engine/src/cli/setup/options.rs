@@ -16,7 +16,8 @@ use terminal::output::eprint;
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct InventoryOptions {
     /// Inventory source: a file, directory, script, directory with a Vagrantfile, or
-    /// comma-separated list of hosts (repeatable)
+    /// comma-separated list of hosts (repeatable) [default: the `inventory` setting, or a file such as
+    /// `hosts.yaml` in the current directory]
     #[arg(short = 'i', long = "inventory", alias = "inventory-file", value_name = "INVENTORY")]
     pub(crate) inventory: Vec<String>,
     /// Restrict the command to hosts that match a pattern or are listed in `@FILE`
@@ -28,12 +29,25 @@ pub(crate) struct InventoryOptions {
     /// Whether unreadable inventories are skipped, as Ansible does.
     #[arg(skip)]
     pub(crate) lenient: bool,
+    /// Whether the current directory is searched if nothing names an inventory.
+    #[arg(skip)]
+    pub(crate) search: InventorySearch,
     /// Whether the inventory keeps the definitions that later ones replace.
     #[arg(skip)]
     pub(crate) records_origins: bool,
     /// If set, connections to other hosts are refused.
     #[arg(skip)]
     pub(crate) allowed: Option<run::apply::AllowedHosts>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum InventorySearch {
+    /// The result is printed.
+    #[default]
+    Announced,
+    Silent,
+    /// An earlier search has found nothing.
+    Off,
 }
 
 /// Options that supply vault passwords.

@@ -280,7 +280,7 @@ impl Session {
             self.run_options.limit = Some(hosts.into_iter().collect::<Vec<_>>().join(","));
             self.options.limit.clone_from(&self.run_options.limit);
         }
-        self.run_options.is_whole_project = false;
+        (self.run_options.is_whole_project, self.run_options.is_only_limited) = (false, false);
         self.run_options.targets = filters;
         Ok(())
     }

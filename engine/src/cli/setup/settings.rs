@@ -47,6 +47,9 @@ pub(super) fn resolve_run_options(
             .iter()
             .flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()),
     );
+    let has_all_tasks = playbook_options.tags.is_empty()
+        && playbook_options.skip_tags.is_empty()
+        && playbook_options.start_at_task.is_none();
     Ok(RunOptions {
         connection: connection.connection.clone().or_else(|| {
             config.text("ANSIBLE_TRANSPORT", "defaults", "transport").filter(|kind| kind != "smart")
@@ -116,10 +119,8 @@ pub(super) fn resolve_run_options(
         unhealthy_hosts: Default::default(),
         resumes: false,
         lock_timeout: std::time::Duration::from_secs(DEFAULT_LOCK_TIMEOUT_SECONDS),
-        is_whole_project: hosts.limit.is_none()
-            && playbook_options.tags.is_empty()
-            && playbook_options.skip_tags.is_empty()
-            && playbook_options.start_at_task.is_none(),
+        is_whole_project: has_all_tasks && hosts.limit.is_none(),
+        is_only_limited: has_all_tasks && hosts.limit.is_some(),
         prompts: Prompts::new(std::io::stdin().is_terminal().then_some(read_answer)),
         fingerprinter: None,
         call_log: None,

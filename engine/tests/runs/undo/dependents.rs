@@ -123,6 +123,39 @@ fn dependents_in_includes_and_later_plays_run_once_after_an_undo() {
 }
 
 #[test]
+fn a_conditional_include_is_repeated_only_if_it_was_cut_short() {
+    let include = "{include_tasks: outer.yaml, when: table is changed}";
+    let compile = COMPILE.replace(", when: table is changed", "");
+    let (nested, idle) = ("{include_tasks: inner.yaml}", "{debug: {}}");
+    let guarded = format!("{{block: [{compile}], rescue: [{idle}]}}");
+    let with_cleanup = |tasks: &str| format!("{{block: [{tasks}], always: [{idle}]}}");
+    let second_item = "{assert: {that: item == 1 or is_open | default(true) | bool}}";
+    let looped = include.replace("when:", "loop: [1, 2], when:");
+    // The tasks after `WRITE`, those of the include, and how often they compile in all.
+    for (tasks, included, count) in [
+        (format!("{include}, {GATE}"), compile.clone(), 1),
+        (format!("{include}, {GATE}"), nested.to_owned(), 1),
+        (format!("{include}, {GATE}"), guarded, 1),
+        (format!("{include}, {GATE}, {include}"), compile.clone(), 3),
+        (format!("{include}, {GATE}, {COMPILE}"), idle.to_owned(), 1),
+        (include.to_owned(), format!("{GATE}, {nested}"), 1),
+        (include.to_owned(), format!("{nested}, {GATE}"), 2),
+        (include.to_owned(), with_cleanup(&format!("{GATE}, {compile}")), 1),
+        (with_cleanup(include), format!("{GATE}, {compile}"), 1),
+        (looped, format!("{second_item}, {compile}"), 3),
+    ] {
+        let project = site("", &[WRITE, &tasks]);
+        project.write("outer.yaml", format!("[{included}]"));
+        project.write("inner.yaml", format!("[{compile}]"));
+        apply(&project, 3, "release=one is_open=false");
+        for _ in 0..2 {
+            apply(&project, 0, "release=one");
+            assert_eq!(project.lines("a/log").len(), count, "{tasks} with {included}");
+        }
+    }
+}
+
+#[test]
 fn a_variable_that_an_include_or_a_later_play_registers_itself_is_another_one() {
     let create = "{file: {path: '{{ root }}/data', state: directory}, register: table}";
     let project = project();

@@ -152,6 +152,7 @@ fn an_undo_without_the_inventory_asks_for_it() {
     let hint = "pass the inventory of the apply";
     assert!(!project.run(1, UNDO).contains(hint));
     apply_conf(&project, "good", &[]);
+    std::fs::rename(project.path("hosts"), project.path("staging")).unwrap();
     let output = project.run(1, "undo --yes");
     assert!(output.contains(hint), "{output}");
 }

@@ -2,7 +2,7 @@
 
 use super::remove::remove;
 use super::system::{self, Attributes, UnnamedFile, io_failure};
-use super::{ChattrFlags, Files};
+use super::{ChattrFlags, FileKind, Files};
 use crate::files::content::desired::DesiredContent;
 use crate::large_content::LargeContent;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
@@ -133,7 +133,12 @@ impl Files<'_> {
         self.require_step_permitted(step, before.as_ref())?;
         self.plan_context(step)?;
         let must_exist = matches!(operation, StepAction::SetAttributes { .. });
+        let is_file = before.as_ref().is_some_and(|stat| stat.kind == FileKind::File);
         let (existing_kind, flags) = match self.host.overlay.lookup(resolved) {
+            // A recheck discards its overlay, and no other path depends on a file's attributes.
+            OverlayEntry::Untracked if must_exist && is_file && self.host.run.is_recheck => {
+                return Ok(());
+            }
             OverlayEntry::Present(node) if must_exist => (node.kind.clone(), node.flags),
             _ => (NodeKind::Kept, None),
         };

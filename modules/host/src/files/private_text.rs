@@ -15,7 +15,7 @@ use protocol::withheld::{
     NOT_SHOWN, withhold_content, withhold_field, withhold_lines, withhold_strings,
 };
 use std::collections::HashSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const READ: u32 = 0o4;
 const SEARCH: u32 = 0o1;
@@ -36,6 +36,12 @@ pub enum TextSource {
 struct Disclosure {
     source: TextSource,
     hides_diff: bool,
+}
+
+/// The latest result of `Host::is_reachable` in a traversal, whose files share their directory.
+struct Reachability {
+    directory: PathBuf,
+    is_reachable: bool,
 }
 
 /// Returns true if every user has `permission`. The owner can always change the mode.
@@ -104,8 +110,21 @@ impl Host {
 
     /// Returns true if a file at this path is private whatever its own mode.
     pub(crate) fn is_private_path(&mut self, resolved: &Path) -> bool {
-        self.has_hidden_diff(resolved)
-            || !resolved.ancestors().skip(1).all(|above| self.is_open_to_everyone(above, SEARCH))
+        self.has_hidden_diff(resolved) || !resolved.parent().is_none_or(|it| self.is_reachable(it))
+    }
+
+    /// Returns true if every user can search a directory and those above it.
+    fn is_reachable(&mut self, directory: &Path) -> bool {
+        if let Some(Some(last)) = self.traversal_lookups::<Option<Reachability>>()
+            && last.directory.as_os_str() == directory.as_os_str()
+        {
+            return last.is_reachable;
+        }
+        let is_reachable = directory.ancestors().all(|it| self.is_open_to_everyone(it, SEARCH));
+        if let Some(last) = self.traversal_lookups() {
+            *last = Some(Reachability { directory: directory.to_owned(), is_reachable });
+        }
+        is_reachable
     }
 
     /// Returns true if every user has `permission` for a path, if it exists. That must hold on the

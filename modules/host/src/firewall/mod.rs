@@ -263,7 +263,7 @@ impl Firewall<'_> {
     /// Runs a command that lists rules. Its output is empty if the kernel lacks that firewall. Any
     /// other failure is an error, since rules that cannot be read may still block ports.
     fn list_rules(&mut self, argv: &[&str]) -> Result<Output, ModuleError> {
-        let output = self.host.query(&Command {
+        let output = self.host.query_cached(&Command {
             environment: vec![("LC_ALL".into(), "C".into())],
             ..Command::new(argv.iter().copied())
         })?;

@@ -137,6 +137,9 @@ pub struct Recording {
     /// The task's details for the ledger; `None` if it is not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<TaskMetadata>,
+    /// The name of a handler, for the history.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handler: Option<String>,
     /// The role that the recorded task belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,

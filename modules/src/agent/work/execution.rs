@@ -109,6 +109,7 @@ fn module_run(request: &Request, timeout: Option<Duration>) -> ModuleRun {
         is_before_any_change: planning.is_before_any_change,
         follows_planned_programs: is_plan && request.targets.is_none(),
         summarises_trees: planning.summarises_trees,
+        is_recheck: false,
         streamed_request: streams.then_some(request.id),
         observes: planning.observes,
         observed_command: planning.observed_command.clone().filter(|_| is_plan && !has_gaps),

@@ -295,7 +295,10 @@ fn ensure_directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError
     host.files().converge(&path, &to_create)?;
     if args.recurse {
         host.untracked(|host| {
-            set_attributes_recursively(host, &path, &attributes, args.follow, &mut BTreeSet::new())
+            let seen = &mut BTreeSet::new();
+            host.traverse(|host| {
+                set_attributes_recursively(host, &path, &attributes, args.follow, seen)
+            })
         })?;
         let attribute_labels =
             [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::to_text)];

@@ -109,7 +109,7 @@ impl NamePattern {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // Include the working directory in the cache key, because relative paths depend on it.
     let cache_key = format!("{args:?} {:?}", std::env::current_dir().ok());
-    host.cached_search(cache_key, |host| search(args, host))
+    host.cached_search(cache_key, |host| host.traverse(|host| search(args, host)))
 }
 
 /// Walks the task's paths and returns the matches.

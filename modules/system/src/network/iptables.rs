@@ -316,7 +316,7 @@ fn converge_rule(
 
 /// Looks up a rule or chain. Fails if iptables cannot read the rules.
 fn query_rules(host: &mut Host, command: &Command) -> Result<Output, ModuleError> {
-    let output = host.query(command)?;
+    let output = host.query_cached(command)?;
     host.require_answer_or_none(output, "iptables cannot read the rules", is_not_found)
 }
 

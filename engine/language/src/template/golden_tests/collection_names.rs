@@ -34,7 +34,7 @@ fn a_plugin_of_a_missing_collection_is_not_its_built_in_namesake() {
     ] {
         let error =
             format_error(&render_template(&format!("{{{{ {expression} }}}}"), &scope).unwrap_err());
-        assert!(error.contains("galaxy collection install acme.tools`"), "{expression}: {error}");
+        assert!(error.contains("engine install acme.tools`"), "{expression}: {error}");
     }
     assert_renders_to("{{ '192.0.2.1' | ansible.netcommon.ipaddr }}", &scope, "192.0.2.1");
     assert_renders_to("{{ word | community.crypto.upper }}", &scope, "A");

@@ -132,6 +132,11 @@ fn resolve_node(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValu
             {
                 LazyValue::Secret(Box::new(slot))
             }
+            // A definition such as `password: "{{ db_password }}"` is meant to have a value.
+            slot @ LazyValue::Undefined(_) => {
+                super::unreadable::with_all_defined(|| render_variable(text, node, frame))
+                    .unwrap_or(slot)
+            }
             slot => slot,
         },
         Data::List(items) => {

@@ -2,7 +2,7 @@
 //!
 //! Their names are unknown, so any undefined variable could be among them. Assuming that would make
 //! every `default` and `is defined` unknown. A variable is therefore attributed to such a source
-//! only if it has the conventional prefix, or if the template fails without it.
+//! only if it has the conventional prefix, or if a template or another variable's definition fails without it.
 
 use crate::confinement::{self, Identity, IdentityBuilder};
 use crate::offline::{self, Cause, CauseKind};

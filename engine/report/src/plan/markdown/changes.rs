@@ -7,6 +7,8 @@ use crate::plan::overview::Overview;
 use crate::plan::unreported::has_many_routine;
 use crate::similar_messages::replace_host_name;
 use indexmap::{IndexMap, IndexSet};
+use plan::PlannedTask;
+use plan::review::Scope;
 use plan::{HostResult, PlannedChange, PlannedField, PlannedResult};
 use protocol::change::Action;
 use protocol::model::format1::read_text;
@@ -74,10 +76,11 @@ pub(super) fn render<'a>(
         for (number, change) in row.changes.iter().enumerate() {
             if !overview.is_destructive(play_index, row, change) && !change.needed {
                 let name = if change.name.is_empty() { task_name } else { &change.name };
-                let text = describe(change, name, row, str::to_owned);
+                let suffix = describe_context(overview, task, change, row);
+                let text = describe(change, name, row, str::to_owned) + &suffix;
                 let without_host =
                     |text: &str| replace_host_name(text, host).unwrap_or_else(|| text.to_owned());
-                let general = describe(change, name, row, without_host);
+                let general = describe(change, name, row, without_host) + &suffix;
                 add(Some(number), text, general, change.resource_kind().is_service());
             }
         }
@@ -116,6 +119,31 @@ pub(super) fn render<'a>(
             .then(|| format!("- {} of every apply\n", pluralize(folded_count, "command"))),
     );
     fit::join_items(&items, max_bytes)
+}
+
+/// Returns what a reviewer must know to see that a change may never happen: its unknown condition,
+/// and the playbook of a command if the project has others, since it may be one for emergencies.
+fn describe_context(
+    overview: &Overview<'_>,
+    task: &PlannedTask,
+    change: &PlannedChange,
+    row: &PlannedResult,
+) -> String {
+    let Some(review) = &overview.document.review else { return String::new() };
+    let mut text = String::new();
+    let file = task.place.rsplit_once(':').map_or("", |(file, _)| file);
+    let is_one_of_several = |scope: &Scope| {
+        scope.playbook_count > 1 && scope.playbooks.iter().any(|it| file.ends_with(it.as_str()))
+    };
+    if change.action == Action::Run && !task.handler && review.scopes.iter().any(is_one_of_several)
+    {
+        text += &format!(" of {}", code(file));
+    }
+    let when = change.fields.iter().find(|it| it.name == "when" && it.before == Value::Null);
+    if let Some(condition) = when.and_then(|it| it.after.as_str()).filter(|_| row.is_unknown()) {
+        text += &format!(" (if {})", code(&truncate_line(condition)));
+    }
+    text
 }
 
 /// Describes a change, with its name and values converted by `convert`.

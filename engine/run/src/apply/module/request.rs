@@ -139,7 +139,8 @@ async fn send_call(
     let must_not_change =
         ctx.batch.group_wave.is_some() && Box::pin(call.require_room(&decisions, &request)).await?;
     let throttle = throttle_semaphore(ctx, scope)?;
-    let _throttle_permit = call.wait_until_ready(throttle.as_deref(), &request).await?;
+    let _throttle_permit =
+        call.wait_until_ready(throttle.as_deref(), &request, reviewer.as_deref()).await?;
     let _package_prediction = call.offer_later_packages(&request);
     // The review depends on what the host's earlier tasks did, so it follows the waits.
     let gate = call.restrict(&decisions, reviewer, &mut request)?;

@@ -200,8 +200,14 @@ fn play_settings(ctx: &TaskContext<'_>) -> Settings {
 /// `no_log` of a `debug`.
 pub(super) fn carrier(ctx: &TaskContext<'_>) -> Option<Declaration> {
     let module = short_name(&ctx.task.action.module);
-    (confinement::is_active() && module != "meta")
-        .then(|| Declaration::new(Category::Probe, module, String::new()))
+    if !confinement::is_active() || module == "meta" {
+        return None;
+    }
+    // Such a handler exists to notify others.
+    if ctx.inherited.handler && ctx.may_notify() && ctx.task.changed_when.is_some() {
+        return Some(Declaration::new(Category::Command, "handler", ctx.task_info.name.clone()));
+    }
+    Some(Declaration::new(Category::Probe, module, String::new()))
 }
 
 /// Records the connection variables that the inventory gives these hosts.

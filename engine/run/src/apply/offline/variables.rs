@@ -62,7 +62,9 @@ pub(super) fn evaluate(
     }
     // The next loop item may use them.
     let possibly_set_variables = ctx.mark_variables_unknown(may_set);
-    Some(TaskOutcome { possibly_set_variables, ..unknown_outcome(ctx, Changed::No, 0) })
+    let is_notifier = ctx.inherited.handler && ctx.task.changed_when.is_some();
+    let changed = if is_notifier { Changed::Unknown } else { Changed::No };
+    Some(TaskOutcome { possibly_set_variables, ..unknown_outcome(ctx, changed, 0) })
 }
 
 /// Records the groups that an `add_host` or `group_by` may fill. The task's host stands for the host

@@ -58,6 +58,8 @@ pub(crate) struct PlayOutline {
     steps: Vec<OutlineStep>,
     /// By the include's step ID.
     included: HashMap<u32, Vec<Included>>,
+    /// For each included step, the step ID of its include.
+    parents: HashMap<u32, u32>,
     keys: HashMap<u32, Arc<str>>,
     /// For each included step, the digests of the includes that led to it.
     include_chains: HashMap<u32, Arc<[String]>>,
@@ -72,6 +74,7 @@ impl PlayOutline {
         PlayOutline {
             steps: assign_keys(steps, "", &mut keys),
             included: HashMap::new(),
+            parents: HashMap::new(),
             keys,
             include_chains: HashMap::new(),
             awaited_changes: steps.iter().flat_map(|step| step.awaited_changes()).collect(),
@@ -105,6 +108,7 @@ impl PlayOutline {
             .chain(include.task().map(|task| definition_digest(task)))
             .collect();
         self.include_chains.extend(steps.iter().map(|step| (step.id, chain.clone())));
+        self.parents.extend(steps.iter().map(|step| (step.id, include.id)));
         self.awaited_changes.extend(steps.iter().flat_map(|step| step.awaited_changes()));
         let steps = assign_keys(steps, &format!("{key}[{item_index}]"), &mut self.keys);
         let hosts = hosts.iter().cloned().collect();
@@ -113,6 +117,19 @@ impl PlayOutline {
 
     pub(crate) fn include_chain(&self, step_id: u32) -> Vec<String> {
         self.include_chains.get(&step_id).map(|chain| chain.to_vec()).unwrap_or_default()
+    }
+
+    /// Returns true if an include has added a step, directly or through other includes.
+    pub(crate) fn is_included_by(&self, step_id: u32, include_id: u32) -> bool {
+        std::iter::successors(self.parents.get(&step_id), |id| self.parents.get(id))
+            .any(|id| *id == include_id)
+    }
+
+    /// Returns the step ID of the last task that an include has so far added for a host.
+    pub(crate) fn last_included_task(&self, host: &str, include_id: u32) -> Option<u32> {
+        let item = self.included.get(&include_id)?.iter().rfind(|it| it.hosts.contains(host))?;
+        let last = item.steps.iter().rfind(|entry| !entry.step.is_end())?.step.id;
+        self.last_included_task(host, last).or(Some(last))
     }
 
     pub(crate) fn key(&self, step_id: u32) -> Option<Arc<str>> {

@@ -117,6 +117,8 @@ pub struct RunOptions {
     pub lock_timeout: std::time::Duration,
     /// True if the run covers the whole project: no limit, no tags.
     pub is_whole_project: bool,
+    /// True if the run has a limit, but all of the project's tasks.
+    pub is_only_limited: bool,
     /// Provides the answers to `vars_prompt`.
     pub prompts: Prompts,
     /// Computes change fingerprints for a plan that is being saved or applied.

@@ -7,6 +7,10 @@
 //! planned? The first answer, its *baseline*, is from the plan, or from the moment when the apply left
 //! the machine. The second is from just before the apply changes the machine. In between, only others
 //! can have changed the answer.
+//!
+//! While the apply changes nothing, the baselines stay valid. If it returns to a machine, it therefore
+//! asks only about the coming play, and about the later plays before the first task that may change
+//! anything.
 
 use super::Run;
 use super::connection_options::Target;
@@ -30,7 +34,11 @@ use transport::ConnectionKind;
 
 /// The baselines of a plan's tasks. The plan and its apply share them.
 #[derive(Default)]
-pub struct Baselines(Mutex<State>);
+pub struct Baselines {
+    state: Mutex<State>,
+    /// Held while the partly checked machines are checked fully, which every change must wait for.
+    completion: tokio::sync::Mutex<()>,
+}
 
 impl std::fmt::Debug for Baselines {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -42,8 +50,14 @@ impl std::fmt::Debug for Baselines {
 #[derive(Default)]
 struct State {
     machines: HashMap<String, Arc<tokio::sync::Mutex<Vec<WatchedCall>>>>,
-    /// The machines that the apply may have changed since their baselines were taken.
-    in_use: HashSet<String>,
+    /// The machines that the apply may change, with the `change_count` at their recheck.
+    in_use: HashMap<String, usize>,
+    /// The number of requests that were allowed to change a machine.
+    change_count: usize,
+    /// The machines that have been rechecked at least once.
+    visited: HashSet<String>,
+    /// The machines of the batch on which only the current play has been rechecked.
+    partly_checked: HashSet<String>,
     /// The machines with a job that nobody waits for. It may change them at any time.
     with_jobs: HashSet<String>,
     /// The play that the apply is in, and the hosts that have finished it.
@@ -53,6 +67,14 @@ struct State {
     batch_count: usize,
     /// The hosts whose recheck has found a managed service down.
     unhealthy_hosts: HashSet<String>,
+}
+
+/// Which of a machine's upcoming calls a recheck covers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    CurrentPlay,
+    LaterPlays,
+    AllPlays,
 }
 
 /// A module call of the plan, with its baseline.
@@ -76,11 +98,23 @@ pub(crate) struct WatchedCall {
 
 impl Baselines {
     fn calls_on(&self, machine: &str) -> Option<Arc<tokio::sync::Mutex<Vec<WatchedCall>>>> {
-        lock(&self.0).machines.get(machine).cloned()
+        lock(&self.state).machines.get(machine).cloned()
+    }
+
+    /// Returns how much of a machine must be rechecked when a batch starts.
+    fn extent_on_entry(&self, machine: &str) -> Extent {
+        let is_first_visit = !lock(&self.state).visited.contains(machine);
+        if is_first_visit { Extent::AllPlays } else { Extent::CurrentPlay }
+    }
+
+    fn mark_in_use(&self, machine: &str) {
+        let State { in_use, change_count, visited, .. } = &mut *lock(&self.state);
+        in_use.entry(machine.to_owned()).or_insert(*change_count);
+        visited.insert(machine.to_owned());
     }
 
     fn is_in_use(&self, machine: &str) -> bool {
-        lock(&self.0).in_use.contains(machine)
+        lock(&self.state).in_use.contains_key(machine)
     }
 }
 
@@ -89,7 +123,7 @@ impl Run {
     pub(crate) async fn watch_call(&self, call: WatchedCall) {
         let Some(baselines) = &self.options.baselines else { return };
         let machine = self.machine_of(&call.target).to_owned();
-        let calls = lock(&baselines.0).machines.entry(machine).or_default().clone();
+        let calls = lock(&baselines.state).machines.entry(machine).or_default().clone();
         calls.lock().await.push(call);
     }
 
@@ -117,17 +151,26 @@ impl Run {
     pub(crate) async fn recheck_batch(&self, play: usize, hosts: &[String]) {
         let Some(baselines) = self.baselines_of_apply() else { return };
         let left: Vec<String> = {
-            let mut state = lock(&baselines.0);
+            let mut state = lock(&baselines.state);
             if std::mem::replace(&mut state.play, play) != play {
                 state.finished_hosts.clear();
             }
             state.batch_count += 1;
             let batch: HashSet<&String> = hosts.iter().collect();
-            let State { in_use, with_jobs, .. } = &mut *state;
-            in_use.extract_if(|it| !batch.contains(it) && !with_jobs.contains(it)).collect()
+            state.partly_checked.clear();
+            let State { in_use, with_jobs, change_count, .. } = &mut *state;
+            let left = in_use.extract_if(|it, _| !batch.contains(it) && !with_jobs.contains(it));
+            // A task may affect other machines than its own, and a job may still be running.
+            let may_differ = |count: &usize| count != change_count || !with_jobs.is_empty();
+            left.filter(|(_, count)| may_differ(count)).map(|(machine, _)| machine).collect()
         };
         join_all(left.iter().map(|machine| self.renew_baselines(baselines, machine))).await;
-        for result in join_all(hosts.iter().map(|host| self.recheck(baselines, host))).await {
+        let has_jobs = !lock(&baselines.state).with_jobs.is_empty();
+        let rechecks = hosts.iter().map(|host| {
+            let extent = if has_jobs { Extent::AllPlays } else { baselines.extent_on_entry(host) };
+            self.recheck(baselines, host, extent)
+        });
+        for result in join_all(rechecks).await {
             // The play may begin by waiting for the host. Its first change repeats the recheck.
             if let Err(error) = result {
                 tracing::debug!(error = error.summary, "a host is rechecked later");
@@ -138,7 +181,7 @@ impl Run {
     /// Records that these hosts have finished the current play.
     pub(crate) fn finish_recheck_batch(&self, hosts: &[String]) {
         if let Some(baselines) = self.baselines_of_apply() {
-            lock(&baselines.0).finished_hosts.extend(hosts.iter().cloned());
+            lock(&baselines.state).finished_hosts.extend(hosts.iter().cloned());
         }
     }
 
@@ -148,6 +191,7 @@ impl Run {
     /// The machine cannot be examined, so it must not be changed.
     pub(crate) async fn recheck_before_change(&self, host: &str, target: &Target) -> Result<()> {
         let Some(baselines) = self.baselines_of_apply() else { return Ok(()) };
+        Box::pin(self.complete_rechecks(baselines)).await;
         let machine = self.machine_of(target);
         let is_local =
             |connection: &transport::Connection| connection.kind == ConnectionKind::Local;
@@ -157,16 +201,40 @@ impl Run {
             && baselines.is_in_use(host)
             && self.connection_and_user(host).is_ok_and(|(own, _)| is_local(&own))
         {
-            lock(&baselines.0).in_use.insert(machine.to_owned());
+            baselines.mark_in_use(machine);
         }
-        Box::pin(self.recheck(baselines, machine)).await
+        Box::pin(self.recheck(baselines, machine, Extent::AllPlays)).await?;
+        lock(&baselines.state).change_count += 1;
+        Ok(())
+    }
+
+    /// Like `recheck_before_change`, for a request whose changes the plan would refuse. If the operator
+    /// approves one, it counts as somebody else's.
+    pub(crate) async fn recheck_before_request(&self, host: &str, target: &Target) -> Result<()> {
+        let Some(baselines) = self.baselines_of_apply() else { return Ok(()) };
+        let machine = self.machine_of(target);
+        if baselines.is_in_use(machine) || lock(&baselines.state).partly_checked.contains(machine) {
+            return Ok(());
+        }
+        self.recheck_before_change(host, target).await
+    }
+
+    /// Rechecks the later plays of all partly checked machines, since a change may affect any of them.
+    async fn complete_rechecks(&self, baselines: &Baselines) {
+        let _completion = baselines.completion.lock().await;
+        let machines = std::mem::take(&mut lock(&baselines.state).partly_checked);
+        let rechecks = machines.iter().map(|it| self.recheck(baselines, it, Extent::LaterPlays));
+        // The machine's own first change repeats a recheck that has failed.
+        for error in join_all(rechecks).await.into_iter().filter_map(Result::err) {
+            tracing::debug!(error = error.summary, "a host is rechecked later");
+        }
     }
 
     /// Records that the apply has started a job on a machine, and does not wait for it.
     pub(crate) fn keep_in_use(&self, target: &Target) {
         if let Some(baselines) = self.baselines_of_apply() {
             let machine = self.machine_of(target).to_owned();
-            lock(&baselines.0).with_jobs.insert(machine);
+            lock(&baselines.state).with_jobs.insert(machine);
         }
     }
 
@@ -175,11 +243,11 @@ impl Run {
         self.options.unhealthy_hosts.contains(host)
             || self
                 .baselines_of_apply()
-                .is_some_and(|it| lock(&it.0).unhealthy_hosts.contains(host))
+                .is_some_and(|it| lock(&it.state).unhealthy_hosts.contains(host))
     }
 
     /// Stops the hosts whose resources on a machine have changed since their baselines.
-    async fn recheck(&self, baselines: &Baselines, machine: &str) -> Result<()> {
+    async fn recheck(&self, baselines: &Baselines, machine: &str, extent: Extent) -> Result<()> {
         let Some(calls) = baselines.calls_on(machine) else { return Ok(()) };
         // Other changes of the machine wait here until the recheck is complete.
         let mut calls = calls.lock().await;
@@ -187,8 +255,16 @@ impl Run {
             return Ok(());
         }
         self.retain_upcoming(baselines, &mut calls);
-        let answers = self.ask_present_changes(&calls).await;
-        let is_first_batch = lock(&baselines.0).batch_count <= 1;
+        let play = lock(&baselines.state).play;
+        // The plan has added the calls in the order of the plays.
+        let later = calls.partition_point(|call| call.play == play);
+        let calls = match extent {
+            Extent::CurrentPlay => &mut calls[..later],
+            Extent::LaterPlays => &mut calls[later..],
+            Extent::AllPlays => &mut calls[..],
+        };
+        let answers = self.ask_present_changes(calls).await;
+        let is_first_batch = lock(&baselines.state).batch_count <= 1;
         for (call, answer) in calls.iter_mut().zip(answers) {
             // A call that now fails will fail in its turn too, before it changes anything.
             let Some(answer) = answer? else { continue };
@@ -225,10 +301,14 @@ impl Run {
                 .iter()
                 .any(plan::staleness::is_service_down)
             {
-                lock(&baselines.0).unhealthy_hosts.insert(call.host.clone());
+                lock(&baselines.state).unhealthy_hosts.insert(call.host.clone());
             }
         }
-        lock(&baselines.0).in_use.insert(machine.to_owned());
+        if extent == Extent::CurrentPlay {
+            lock(&baselines.state).partly_checked.insert(machine.to_owned());
+        } else {
+            baselines.mark_in_use(machine);
+        }
         Ok(())
     }
 
@@ -254,7 +334,7 @@ impl Run {
         calls.retain(|call| {
             self.progress.exit_reason(&call.host).is_none_or(|exit| exit == HostExit::Ended)
         });
-        let state = lock(&baselines.0);
+        let state = lock(&baselines.state);
         calls.retain(|call| {
             call.play > state.play
                 || call.play == state.play && !state.finished_hosts.contains(&call.host)

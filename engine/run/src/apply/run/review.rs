@@ -1,14 +1,17 @@
 //! Checks requests against the reviewed plan, approving or refusing changes before hosts make them.
 
 use super::Run;
+use super::progress::HostExit;
 use super::redaction::Redactor;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::disclosure::apply_diff_keyword;
+use language::diagnostic::Diagnostic;
 use plan::PlannedResult;
 use plan::calls::{Call, Grant};
 use plan::compare::{CallStatus, Guard, TaskReview};
 use plan::event::{Changed, TaskInfo};
+use plan::staleness::{describe_skipped_play, skipped_prerequisites};
 use protocol::change::Change;
 use protocol::model::task_permit::TaskPermit;
 use protocol::wire::{Operation, Permission, Request};
@@ -53,9 +56,26 @@ impl Run {
             diff: None,
             delegate: None,
             redactors: Vec::new(),
-
             call: None,
         })
+    }
+
+    /// Call this after a play. If stale hosts have left it with no host, ends the run, as if they had
+    /// all failed in it.
+    pub(crate) fn stop_if_play_was_skipped(&self, number: usize, name: &str, hosts: &[String]) {
+        let Some(guard) = self.rules.reviewed_plan.get() else { return };
+        let is_lost = |host: &str| self.progress.has_failed(host);
+        let is_stale = |host: &String| self.progress.exit_reason(host) == Some(HostExit::Stale);
+        if self.is_stopped() || !hosts.iter().any(is_stale) || !hosts.iter().all(|it| is_lost(it)) {
+            return;
+        }
+        let path_prefix = format!("{number}/");
+        let mut skipped_tasks =
+            skipped_prerequisites(guard.saved_plan(), is_lost).flatten().flat_map(|it| &it.tasks);
+        if skipped_tasks.any(|task| task.path.starts_with(&path_prefix)) {
+            self.warn(Diagnostic::input(format!("the run stops: {}", describe_skipped_play(name))));
+            self.stop_after_failures();
+        }
     }
 
     /// Returns true if the host was stopped because it deviated from the reviewed plan, broke a
@@ -72,6 +92,11 @@ impl Reviewer<'_> {
     /// Returns what the plan permits the task to do.
     pub(crate) fn review(&self) -> Arc<TaskReview> {
         self.guard.task_review(self.task, self.host)
+    }
+
+    /// Returns false if the plan permits the task no change at all.
+    pub(crate) fn may_permit_changes(&self) -> bool {
+        self.guard.may_permit_changes(self.task, self.host)
     }
 
     /// Returns true if the task was planned for another machine or user.

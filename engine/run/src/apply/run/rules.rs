@@ -21,6 +21,8 @@ const MAX_NAMED_HOSTS: usize = 5;
 pub(crate) struct RunRules {
     /// Each host's rules, with the inventory generation that they are valid for.
     cache: Mutex<HashMap<String, (u64, Arc<HostRules>)>>,
+    /// The generation of the inventory whose variables have no mistake in a rule.
+    checked_generation: Mutex<Option<u64>>,
     /// `--fail-on`.
     forbidden: OnceLock<Vec<ChangeClass>>,
     /// The plan being applied. Only its changes are allowed.
@@ -105,6 +107,10 @@ impl Run {
     /// # Errors
     /// A rule or a kind is misspelt.
     pub(crate) fn check_rule_variables(&self) -> Result<()> {
+        let generation = Some(self.fleet.generation());
+        if *lock(&self.rules.checked_generation) == generation {
+            return Ok(());
+        }
         let playbook_vars = read(&self.fleet.playbook_vars).clone();
         if let Some(error) = first_mistake(&read(&self.fleet.inventory), Some(&playbook_vars)) {
             return Err(Box::new(error));
@@ -116,6 +122,7 @@ impl Run {
                 self.warn(warning);
             }
         }
+        *lock(&self.rules.checked_generation) = generation;
         Ok(())
     }
 

@@ -4,6 +4,7 @@
 use super::irreversible::is_unrepeatable;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::TaskOutcome;
+use crate::apply::run::batch::dependents::StepResult;
 use crate::apply::run::records::handler_owners::Ownership;
 use crate::apply::run::records::open_changes::OpenChange;
 use crate::graph::Step;
@@ -39,9 +40,10 @@ pub(super) async fn before_registering(
         }
     }
     if outcome.is_failure() && !ctx.bool_keyword("ignore_errors").is_ok_and(|is_set| is_set) {
-        return;
+        return batch.close_changes(run, host, step, StepResult::Failed).await;
     }
-    batch.close_changes(run, host, step, has_run).await;
+    let result = if has_run { StepResult::Ran } else { StepResult::Skipped };
+    batch.close_changes(run, host, step, result).await;
     let Some(dependents) = ctx.dependents() else { return };
     let leftovers = own_leftovers(ctx, &dependents.name).await;
     if outcome.changed == Changed::No {
@@ -68,7 +70,7 @@ pub(super) async fn before_registering(
     }
     leftovers.iter().for_each(|leftover| run.remotes.take_over_handler(leftover));
     let is_undoable = !outcome.changes.iter().any(|change| change.action == Action::Run);
-    let change = OpenChange { dependents, is_undoable, awaits_end_of_play: false };
+    let change = OpenChange { dependents, is_undoable, running_include: None };
     open_changes.edit(host, |changes| changes.push(change));
 }
 

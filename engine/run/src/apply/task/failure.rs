@@ -32,9 +32,7 @@ pub(crate) fn apply_failure(
     let affects_only_this_host = (outcome.status == Status::Unreachable
         || outcome.cannot_be_ignored)
         && ctx.bool_keyword("ignore_errors").unwrap_or(false);
-    let has_failed_check = run.replayed_checks.has_failed(ctx.host) || run.is_halted(ctx.host);
-    let fails_others =
-        fails_all_hosts && (!has_deviated || has_failed_check) && !affects_only_this_host;
+    let fails_others = fails_all_hosts && !affects_only_this_host;
     if fails_others {
         let other_hosts = ctx
             .batch
@@ -42,9 +40,12 @@ pub(crate) fn apply_failure(
             .batch
             .iter()
             .filter(|host| **host != ctx.host && !run.progress.has_failed_in(host, sections));
-        other_hosts.for_each(|host| {
-            _ = ctx.batch.fail_host(run, host, sections, step.context.handler, failure.clone())
-        });
+        for host in other_hosts {
+            if has_deviated {
+                run.progress.forbid_rescues(host, sections);
+            }
+            ctx.batch.fail_host(run, host, sections, step.context.handler, failure.clone());
+        }
     }
     let rescued = match outcome.status {
         Status::Unreachable => {
@@ -53,6 +54,8 @@ pub(crate) fn apply_failure(
         }
         // A `rescue` is meant for task failures, and may be destructive.
         _ if has_deviated => {
+            let has_failed_check =
+                run.replayed_checks.has_failed(ctx.host) || run.is_halted(ctx.host);
             let exit = if has_failed_check || run.rules.has_refused(ctx.host) {
                 HostExit::Failed
             } else {

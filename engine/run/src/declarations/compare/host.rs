@@ -13,6 +13,7 @@ use std::collections::HashSet;
 use std::io;
 use std::rc::Rc;
 
+const OTHER_MACHINE: &str = "may run on another machine";
 const STALE_QUERY: &str = "reads a resource that changes, so later tasks may change too";
 
 /// The position, line number and digest of each declaration of a resource.
@@ -150,6 +151,10 @@ fn pair_replaced_commands(differences: &mut [Difference], removed: &mut Vec<Rc<D
         else {
             continue;
         };
+        if old.has_unknown_name && new.has_unknown_name && difference.certainty == Certainty::Known
+        {
+            difference.certainty = Certainty::Unknown(OTHER_MACHINE.into());
+        }
         difference.succeed(&old);
         let new = &difference.declaration;
         let [before, after] = [&old, new].map(|it| Value::str(&it.shown_resource().name));
@@ -179,7 +184,7 @@ fn pair_unknown_names(differences: &mut [Difference], removed: &mut Vec<Rc<Decla
         let Some(difference) = successor else { return true };
         difference.has_unknown_values = true;
         if difference.certainty == Certainty::Known {
-            difference.certainty = Certainty::Unknown("may run on another machine".into());
+            difference.certainty = Certainty::Unknown(OTHER_MACHINE.into());
         }
         difference.succeed(old);
         let is_unchanged = |name: &str| {
@@ -200,7 +205,7 @@ fn task_file(declaration: &Declaration) -> Option<&str> {
     declaration.origin.place.rsplit_once(':').map(|(file, _)| file)
 }
 
-fn is_same_task(old: &Declaration, new: &Declaration) -> bool {
+pub(super) fn is_same_task(old: &Declaration, new: &Declaration) -> bool {
     old.origin.task == new.origin.task && task_file(old) == task_file(new)
 }
 

@@ -1,5 +1,6 @@
 //! Compares the declarations of one resource in two revisions.
 
+use super::host::is_same_task;
 use crate::declarations::{
     Attribute, Category, Declaration, Origin, UNREADABLE_VARIABLES_KIND, UNRECORDED_FACT,
 };
@@ -154,7 +155,9 @@ pub(super) fn compare(
     }
     // A role that ran twice, and now runs once, still declares everything.
     old.retain(|old| match old.first().category {
-        Category::Command => true,
+        Category::Command => {
+            !matched.iter().any(|new| old.is_same(new) && is_same_task(old.first(), new.first()))
+        }
         Category::Opaque => matched.is_empty() && unmatched.is_empty(),
         _ => !matched.iter().any(|new| old.is_same(new)),
     });

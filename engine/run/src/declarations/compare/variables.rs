@@ -10,14 +10,21 @@ use std::collections::BTreeSet;
 pub(super) fn compare(hosts: &IndexSet<String>, base: &Index, head: &Index) -> Vec<VariableChange> {
     let mut changes: IndexMap<_, IndexSet<&String>> = IndexMap::new();
     for host in hosts {
+        let mut found = Vec::new();
         for (playbook, new) in head.variables.get(host).into_iter().flatten() {
             let Some(old) = base.variables.get(host).and_then(|playbooks| playbooks.get(playbook))
             else {
                 continue;
             };
             let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-            for name in names.into_iter().filter(|name| old.get(*name) != new.get(*name)) {
-                changes.entry((name, old.get(name), new.get(name))).or_default().insert(host);
+            found.extend(names.into_iter().map(|name| (name, old.get(name), new.get(name))));
+        }
+        // A playbook without the variable's role lacks its default, which does not make it unset.
+        let always_set = found.iter().filter(|(_, old, new)| old.is_some() && new.is_some());
+        let always_set: BTreeSet<&String> = always_set.map(|(name, ..)| *name).collect();
+        for change @ (name, old, new) in found {
+            if old != new && (old.is_some() && new.is_some() || !always_set.contains(name)) {
+                changes.entry(change).or_default().insert(host);
             }
         }
     }

@@ -66,7 +66,9 @@ impl Compiler {
             let warning = warning.suggest_similar(tag, tags.iter().map(String::as_str));
             let is_near =
                 |other: &String| other.eq_ignore_ascii_case(tag) || is_single_typo(tag, other);
-            if self.selection.skip.iter().any(|it| it == tag) && tags.iter().any(is_near) {
+            // An include that was not searched may have the tag, but running a task that should be skipped is worse.
+            let is_skipped = self.selection.skip.iter().any(|it| it == tag);
+            if (is_skipped || search.is_complete) && tags.iter().any(is_near) {
                 return Err(Box::new(warning));
             }
             Ok(warning)

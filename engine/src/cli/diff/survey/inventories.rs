@@ -2,10 +2,9 @@
 
 use super::Revision;
 use super::index::Index;
-use super::layout::{self, extension, names, parent};
-use super::references::{self, entries};
-use crate::cli::setup::inventory::inventory_sources;
-use crate::cli::setup::options::InventoryOptions;
+use super::layout::{self, names, parent};
+use crate::cli::setup::default_inventory::looks_like_inventory;
+use crate::cli::setup::inventory::configured_sources;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -77,45 +76,17 @@ fn find_in_revision<'a>(revision: &'a Revision, index: &Index<'a>) -> Vec<&'a Pa
             && !index.playbooks.contains_key(path)
             && (has_inventory_name(path)
                 || revision.root.join(path).with_file_name("group_vars").is_dir());
-        is_candidate && revision.read(path).is_some_and(|text| has_inventory_content(path, &text))
+        is_candidate
+            && revision.read(path).is_some_and(|text| {
+                looks_like_inventory(path, &text, has_word(path, &INVENTORY_WORDS))
+            })
     };
     revision.files.iter().map(PathBuf::as_path).filter(is_inventory).collect()
 }
 
-fn has_inventory_content(path: &Path, text: &str) -> bool {
-    let is_named = has_word(path, &INVENTORY_WORDS);
-    if text.starts_with("#!") {
-        return is_named && text.contains("--list");
-    }
-    if let Some(root) = references::parse(path, text).filter(|root| root.as_map().is_some()) {
-        let keys = || entries(&root).flat_map(|(_, group)| entries(group)).map(|(key, _)| key);
-        return root.get("plugin").is_some_and(|plugin| plugin.as_str().is_some())
-            || keys().any(|key| key != "vars")
-                && keys().all(|key| matches!(key, "hosts" | "children" | "vars"));
-    }
-    let (mut has_groups, mut has_hosts, mut is_in_vars) = (false, false, false);
-    for line in
-        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', ';']))
-    {
-        if line.starts_with('[') {
-            (has_groups, is_in_vars) = (true, line.contains(":vars]"));
-        } else if !is_in_vars {
-            let mut words = line.split_whitespace();
-            let is_name =
-                |word: &str| word.chars().all(|c| c.is_alphanumeric() || "._-[]:@".contains(c));
-            let is_variable = |word: &str| word.starts_with(['#', ';']) || word.find('=') > Some(0);
-            if !words.next().is_some_and(is_name) || !words.next().is_none_or(is_variable) {
-                return false;
-            }
-            has_hosts = true;
-        }
-    }
-    has_hosts && (has_groups || is_named && matches!(extension(path), "" | "ini"))
-}
-
 /// Returns the sources that the environment or the project's `ansible.cfg` name, if they exist.
 pub(super) fn configured(revision: &Revision, directory: &Path) -> Sources {
-    let sources = inventory_sources(&InventoryOptions::default(), &revision.config(directory));
+    let sources = configured_sources(&revision.config(directory));
     let directory = revision.root.join(directory);
     let paths = sources.iter().map(|source| revision.locate(&directory.join(source)));
     let paths = paths.filter(|path| path.exists() && language::confinement::may_read(path));

@@ -1,16 +1,21 @@
 //! Simulates an iptables table, by replaying a plan's edits on the host's listing of it.
 
-use crate::Command;
 use crate::command::quoted;
 use crate::firewall::Firewall;
+use crate::{Command, Output};
 use indexmap::IndexMap;
 use protocol::outcome::ModuleError;
 use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
 
-/// Adds a rule to a chain that no packet reaches, and lists that chain. Its arguments are the
-/// program, the table, the rule's target and the rule.
-const LIST_RULE_SCRIPT: &str = r#"PATH=$PATH:/usr/sbin:/sbin; iptables="$1 -w -t $2"; target=$3; shift 3
-$iptables -N "$target"; $iptables -N engine-plan && $iptables -A engine-plan "$@" && $iptables -S engine-plan"#;
+/// Adds a rule to a chain of an empty network namespace, and lists that chain. Its arguments are the
+/// program, the table, the chain, the rule's target and the rule. Most rules need no new chain.
+const LIST_RULE_SCRIPT: &str = r#"PATH=$PATH:/usr/sbin:/sbin; iptables="$1 -w -t $2"; chain=$3; target=$4; shift 4
+$iptables -A "$chain" "$@" || { $iptables -N "$chain"; $iptables -N "$target"; $iptables -A "$chain" "$@"; } && exec $iptables -S "$chain""#;
+
+/// The results of `Firewall::listed_form`, by its arguments.
+#[derive(Default)]
+struct ListedForms(HashMap<Vec<String>, Option<Vec<String>>>);
 
 /// A table of `iptables` or `ip6tables`.
 #[derive(Debug, Clone, Copy)]
@@ -51,12 +56,19 @@ pub enum IptablesEdit {
     UfwRestart,
 }
 
-#[derive(Serialize, Deserialize)]
-struct PlannedEdit {
-    edit: IptablesEdit,
-    /// The edit's rule as iptables lists it, if that is known. A rule with several addresses has
-    /// several lines.
-    lines: Option<Vec<String>>,
+impl IptablesEdit {
+    /// Returns true if the edit only adds a rule that cannot be `rule` of `chain`, in any spelling.
+    fn only_adds_other_rule(&self, chain: &str, rule: &[String]) -> bool {
+        let IptablesEdit::Add { chain: own_chain, rule: own_rule, .. } = self else { return false };
+        own_chain != chain
+            || single_port(own_rule).zip(single_port(rule)).is_some_and(|(own, other)| own != other)
+    }
+}
+
+/// Returns a rule's destination port, if it is a decimal number. iptables reads `010` as octal.
+fn single_port(rule: &[String]) -> Option<u16> {
+    let option = rule.windows(2).find(|pair| pair[0] == "--destination-port")?;
+    option[1].parse().ok().filter(|_| !option[1].starts_with('0'))
 }
 
 /// Whether a chain has a rule.
@@ -190,7 +202,9 @@ impl SimulatedTable {
         self.chains.entry(name.to_owned()).or_default()
     }
 
-    fn replay(&mut self, PlannedEdit { edit, lines }: PlannedEdit) {
+    /// `lines` is the edit's rule as iptables lists it, if that is known. A rule with several addresses
+    /// has several lines.
+    fn replay(&mut self, edit: IptablesEdit, lines: Option<Vec<String>>) {
         match edit {
             IptablesEdit::Add { chain, rule, position } => {
                 self.chain(&chain).add(&rule, lines, position)
@@ -271,13 +285,21 @@ impl Firewall<'_> {
         table: IptablesTable<'_>,
     ) -> Result<Option<SimulatedTable>, ModuleError> {
         self.require_no_stopped_service()?;
-        let edits: Vec<PlannedEdit> = self.planned_edits(&table.key())?;
+        let edits: Vec<IptablesEdit> = self.planned_edits(&table.key())?;
         if edits.is_empty() {
             return Ok(None);
         }
         let listing = self.list_rules(&[table.program, "-w", "-t", table.name, "-S"])?;
         let mut simulated = SimulatedTable::parse(&listing.stdout_text());
-        edits.into_iter().for_each(|edit| simulated.replay(edit));
+        for edit in edits {
+            let lines = match &edit {
+                IptablesEdit::Add { chain, rule, .. } | IptablesEdit::Delete { chain, rule } => {
+                    self.listed_form(table, chain, rule)
+                }
+                _ => None,
+            };
+            simulated.replay(edit, lines);
+        }
         Ok(Some(simulated))
     }
 
@@ -293,11 +315,17 @@ impl Firewall<'_> {
         rule: &[String],
         is_on_host: bool,
     ) -> Result<RulePresence, ModuleError> {
+        self.require_no_stopped_service()?;
+        // Comparing spellings takes two processes, and most rules of a playbook differ in their ports.
+        let edits: Vec<IptablesEdit> = self.planned_edits(&table.key())?;
+        if edits.iter().all(|edit| edit.only_adds_other_rule(chain, rule)) {
+            return Ok(if is_on_host { RulePresence::Present } else { RulePresence::Absent });
+        }
         let simulated = self.simulated_table(table)?;
         Ok(match simulated.as_ref().map(|simulated| simulated.chains.get(chain)) {
             Some(None) => RulePresence::Absent,
-            Some(Some(chain)) if chain.is_edited => {
-                chain.find(rule, self.listed_form(table, rule).as_deref(), is_on_host)
+            Some(Some(found)) if found.is_edited => {
+                found.find(rule, self.listed_form(table, chain, rule).as_deref(), is_on_host)
             }
             _ if is_on_host => RulePresence::Present,
             _ => RulePresence::Absent,
@@ -316,39 +344,57 @@ impl Firewall<'_> {
         if self.host.is_live() {
             return Ok(());
         }
-        let lines = match &edit {
-            IptablesEdit::Add { rule, .. } | IptablesEdit::Delete { rule, .. } => {
-                self.listed_form(table, rule)
-            }
-            _ => None,
-        };
-        self.push_edit(&table.key(), &PlannedEdit { edit, lines })
+        self.push_edit(&table.key(), &edit)
     }
 
     /// Returns a rule's options as iptables lists them. A rule has many spellings, so iptables itself
     /// converts it, in a temporary network namespace. Returns `None` if the host allows no namespace,
     /// or if the rule needs something that the namespace lacks, such as an IP set.
-    fn listed_form(&mut self, table: IptablesTable<'_>, rule: &[String]) -> Option<Vec<String>> {
+    fn listed_form(
+        &mut self,
+        table: IptablesTable<'_>,
+        chain: &str,
+        rule: &[String],
+    ) -> Option<Vec<String>> {
         let target = rule.windows(2).find(|pair| matches!(pair[0].as_str(), "-j" | "-g"));
         let target = target.map_or("", |pair| pair[1].as_str());
+        let arguments = [table.program, table.name, chain, target].map(str::to_owned);
+        let arguments = [&arguments, rule].concat();
+        if let Some(lines) = self.host.memory.plan.get_or_default::<ListedForms>().0.get(&arguments)
+        {
+            return lines.clone();
+        }
         let shell = ["unshare", "-n", "sh", "-c", LIST_RULE_SCRIPT, "sh"];
-        let arguments = [table.program, table.name, target];
-        let argv = shell.into_iter().chain(arguments).chain(rule.iter().map(String::as_str));
-        let output = self.host.query_cached(&Command::new(argv)).ok().filter(|o| o.success());
+        let command = Command::new(shell.into_iter().chain(arguments.iter().map(String::as_str)));
+        let output = self.host.query(&command).ok().filter(Output::success);
         let listing = output.map(|output| output.stdout_text()).unwrap_or_default();
-        let lines = listing.lines().filter_map(|line| line.strip_prefix("-A engine-plan"));
+        let prefix = format!("-A {chain}");
+        let lines = listing.lines().filter_map(|line| line.strip_prefix(&prefix));
         let lines: Vec<String> = lines.map(|options| options.trim_start().to_owned()).collect();
         if lines.is_empty() {
             tracing::debug!("iptables cannot list a planned rule in a network namespace");
-            return None;
         }
-        Some(lines)
+        let lines = Some(lines).filter(|lines| !lines.is_empty());
+        self.host.memory.plan.get_or_default::<ListedForms>().0.insert(arguments, lines.clone());
+        lines
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_different_decimal_ports_prove_that_rules_differ() {
+        let rule = |port: &str| vec!["--destination-port".to_owned(), port.to_owned()];
+        let edit = IptablesEdit::Add { chain: "INPUT".into(), rule: rule("22"), position: None };
+        for (port, differs) in
+            [("80", true), ("22", false), ("ssh", false), ("026", false), ("22:22", false)]
+        {
+            assert_eq!(edit.only_adds_other_rule("INPUT", &rule(port)), differs, "{port}");
+        }
+        assert!(!IptablesEdit::Clear.only_adds_other_rule("INPUT", &rule("80")));
+    }
 
     const SSH: &str = "-p tcp -m tcp --dport 22 -j ACCEPT";
 

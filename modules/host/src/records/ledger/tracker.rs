@@ -157,6 +157,9 @@ pub fn tracked_task(
         ..Declaration::default()
     };
     declaration.task.module.clone_from(&request.module);
+    if let Some(name) = &request.recording.handler {
+        declaration.task.name = url_passwords::redact(name).into_owned();
+    }
     if let Some(record) = &request.recording.task {
         declaration.owner =
             Some(TaskOwner { project: record.project.clone(), host: record.host.clone() });

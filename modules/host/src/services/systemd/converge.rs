@@ -219,11 +219,12 @@ impl Units<'_> {
         self.run_systemctl_checked(args, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
         self.record_planned_enablement(name, enabled);
-        self.update_after_action(
-            name,
-            unit,
-            &[("UnitFileState", if enabled { "enabled" } else { "disabled" })],
-        )?;
+        let expected = [("UnitFileState", if enabled { "enabled" } else { "disabled" })];
+        let basic_state = if self.host.is_live() { self.read_basic_state(name)? } else { None };
+        match basic_state {
+            Some(state) => *unit = state,
+            None => self.update_after_action(name, unit, &expected)?,
+        }
         if unit.property("UnitFileState") == "indirect"
             && self.are_also_units_enabled(name)? != enabled
         {

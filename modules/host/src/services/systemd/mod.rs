@@ -173,15 +173,13 @@ impl Units<'_> {
     }
 
     /// Reads only a unit's ID and its load, active, file and reload state over D-Bus, which is much
-    /// faster than reading all properties. Returns `None` unless this is an apply on a system unit whose
-    /// result is unused, or if the query fails.
+    /// faster than reading all properties. Returns `None` if the unit is not the system's, if its other
+    /// properties may be needed, or if the query fails.
     fn read_basic_state(&mut self, name: &str) -> Result<Option<Unit>, ModuleError> {
         // A plan stores all of a unit's properties.
-        if !self.host.is_result_unused()
-            || !self.host.is_live()
-            || self.scope != Scope::System
-            || self.is_offline()?
-        {
+        let is_enough = self.host.is_result_unused() && self.host.is_live()
+            || self.host.run.is_recheck && !self.is_predicted(name);
+        if !is_enough || self.scope != Scope::System || self.is_offline()? {
             return Ok(None);
         }
         Ok(dbus::read_properties(
@@ -225,8 +223,8 @@ impl Units<'_> {
         desired: &DesiredUnit,
     ) -> Result<ConvergedUnit, ModuleError> {
         let mut unit = match self.read_basic_state(name)? {
-            Some(unit) => unit,
-            None => self.observe(name)?,
+            Some(unit) if unit.exists() || self.host.is_live() => unit,
+            _ => self.observe(name)?,
         };
         if !unit.exists() && self.host.is_live() {
             if self.read_unit_file(name).is_some() {
@@ -465,10 +463,10 @@ impl Units<'_> {
 
     fn not_found_error(&mut self, name: &str) -> ModuleError {
         let stem = name.strip_suffix(".service").unwrap_or(name);
-        let listed = self
-            .query_systemctl(&["list-unit-files", "--no-legend", "--no-pager"])
-            .map(|o| o.stdout_text())
-            .unwrap_or_default();
+        // The list takes as long as a reload, and nobody reads the errors of a recheck.
+        let listed = (!self.host.run.is_recheck)
+            .then(|| self.query_systemctl(&["list-unit-files", "--no-legend", "--no-pager"]));
+        let listed = listed.and_then(Result::ok).map(|o| o.stdout_text()).unwrap_or_default();
         let names: Vec<&str> = listed.lines().filter_map(|l| l.split_whitespace().next()).collect();
         let suggestion = protocol::arguments::closest_match(
             stem,

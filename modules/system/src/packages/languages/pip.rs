@@ -63,7 +63,11 @@ module! {
     resources: |task| {
         // A plan starts the name with the `pip` program, which only the host can find.
         task.resources(Kind::PythonPackage, "{name}")
-            .renamed(|requirement| Spec::parse(requirement).name.unwrap_or(requirement.to_owned()))
+            .renamed(|requirement| {
+                // `shop @ https://…` names its package too.
+                let name = requirement.split_once(" @ ").map_or(requirement, |(name, _)| name);
+                Spec::parse(name).name.unwrap_or(requirement.to_owned())
+            })
             .or(task.resources(Kind::PythonPackage, "from {requirements}"))
             .or(task.resources(Kind::VirtualEnvironment, "{virtualenv}").removed_if(false))
     },

@@ -91,6 +91,7 @@ impl ModuleCall<'_> {
                 task_id: self.task_id(),
                 role: record.as_ref().and(ctx.inherited.role.as_ref()).map(|it| it.name.clone()),
                 task: record,
+                handler: ctx.task_info.handler.then(|| ctx.task_info.name.clone()),
                 source,
                 undo: None,
             },

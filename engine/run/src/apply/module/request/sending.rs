@@ -7,6 +7,7 @@ use crate::apply::context::probes::Probe;
 use crate::apply::module::{abandoned_waves, resumed_checks, revert_after};
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::package_tasks::can_batch_packages;
+use crate::apply::run::review::Reviewer;
 use crate::vars::HostScope;
 use language::diagnostic::{Diagnostic, Kind, Result};
 use protocol::wire::{Permission, Request, Response, Status};
@@ -19,6 +20,7 @@ impl ModuleCall<'_> {
         &self,
         throttle: Option<&'t Semaphore>,
         request: &Request,
+        reviewer: Option<&Reviewer<'_>>,
     ) -> Result<Option<SemaphorePermit<'t>>> {
         let ModuleCall { ctx, target, .. } = *self;
         let mut permit = None;
@@ -30,7 +32,11 @@ impl ModuleCall<'_> {
             permit = semaphore.acquire().await.ok();
         }
         if request.is_live() && !modules::registry::is_read_only(self.module) {
-            ctx.run.recheck_before_change(ctx.host, target).await?;
+            if reviewer.is_none_or(Reviewer::may_permit_changes) {
+                ctx.run.recheck_before_change(ctx.host, target).await?;
+            } else {
+                ctx.run.recheck_before_request(ctx.host, target).await?;
+            }
         }
         if let Some(step) = request.step.as_deref().filter(|_| ctx.batch.has_serial()) {
             Box::pin(abandoned_waves::enter(ctx, target, step)).await?;

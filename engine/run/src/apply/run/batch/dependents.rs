@@ -4,7 +4,7 @@ use super::Batch;
 use crate::apply::run::Run;
 use crate::apply::run::notifiers::OutlineStep;
 use crate::apply::run::records::open_changes::{Dependents, OpenChange};
-use crate::graph::Step;
+use crate::graph::{SectionKind, Step};
 use crate::vars::PlayInstance;
 use language::locks::lock;
 use playbook::Task;
@@ -19,6 +19,14 @@ enum FirstUse {
     /// One of them registers it again.
     Replaced,
     None,
+}
+
+/// How a step has ended on a host. An ignored failure counts as `Ran`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StepResult {
+    Ran,
+    Skipped,
+    Failed,
 }
 
 /// The results of the searches that are the same for all hosts of a batch.
@@ -125,28 +133,67 @@ impl Batch {
         first.is_some_and(|(_, found)| *found == FirstUse::Awaited)
     }
 
-    /// Closes the changes for which a finished step is the last dependent.
-    pub(crate) async fn close_changes(&self, run: &Run, host: &str, step: &Step, has_run: bool) {
-        if step.is_include() && has_run {
+    /// Returns true if a finished step shows that a host has completed an include.
+    fn has_completed(&self, host: &str, include_id: u32, step: &Step, result: StepResult) -> bool {
+        // These steps may also follow a failure in the include.
+        let is_cleanup = step.context.sections.iter().any(|it| it.part != SectionKind::Body);
+        if is_cleanup || step.context.handler {
+            return false;
+        }
+        let outline = lock(&self.outline);
+        let is_done =
+            result == StepResult::Skipped || result == StepResult::Ran && !step.is_include();
+        !outline.is_included_by(step.id, include_id)
+            || is_done && outline.last_included_task(host, include_id) == Some(step.id)
+    }
+
+    /// Closes the changes whose dependents have all run, once a step has finished.
+    pub(crate) async fn close_changes(
+        &self,
+        run: &Run,
+        host: &str,
+        step: &Step,
+        result: StepResult,
+    ) {
+        let open_changes = &run.records.open_changes;
+        let mut completed_includes: Vec<u32> =
+            open_changes.of_host(host).iter().filter_map(|change| change.running_include).collect();
+        completed_includes.retain(|id| self.has_completed(host, *id, step, result));
+        let is_in_include = |change: &OpenChange| {
+            change.running_include.is_some_and(|id| !completed_includes.contains(&id))
+        };
+        if step.is_include() && result == StepResult::Ran {
             // Its tasks follow, and are not in the outline yet.
             let awaited = step.awaited_changes();
-            return run.records.open_changes.edit(host, |changes| {
+            return open_changes.edit(host, |changes| {
                 for change in changes {
-                    change.awaits_end_of_play |= awaited.contains(&change.dependents.variable);
+                    if awaited.contains(&change.dependents.variable) && !is_in_include(change) {
+                        change.running_include = Some(step.id);
+                    }
                 }
             });
         }
         let is_complete = |change: &OpenChange| {
             let variable = &change.dependents.variable;
-            if change.awaits_end_of_play || !depends(run, step, &self.instance, variable) {
-                return false;
-            }
-            registers(step, variable)
-                || self
-                    .use_after(run, host, step.id, variable)
+            let is_last = || {
+                self.use_after(run, host, step.id, variable)
                     .is_some_and(|in_play| !self.is_awaited(run, host, in_play, variable))
+            };
+            if is_in_include(change) {
+                false
+            } else if depends(run, step, &self.instance, variable) {
+                result != StepResult::Failed && (registers(step, variable) || is_last())
+            } else {
+                change.running_include.is_some() && is_last()
+            }
         };
-        for dependents in run.records.open_changes.close(host, is_complete) {
+        let closed = open_changes.close(host, is_complete);
+        open_changes.edit(host, |changes| {
+            for change in changes {
+                change.running_include.take_if(|id| completed_includes.contains(id));
+            }
+        });
+        for dependents in closed {
             let (play, names) = (&dependents.play, std::slice::from_ref(&dependents.name));
             if run.mode.is_apply() {
                 run.remotes.mark_own_handlers_run(host, play, names, run.resumed_run()).await;
@@ -166,7 +213,7 @@ impl Batch {
             }
         }
         run.records.open_changes.edit(host, |changes| {
-            changes.iter_mut().for_each(|change| change.awaits_end_of_play = false);
+            changes.iter_mut().for_each(|change| change.running_include = None);
         });
     }
 }

@@ -302,8 +302,7 @@ impl Run {
         let undecided =
             counts.undecided - self.pruning.with_host(host, |state| state.unknown_tasks);
         let incomplete_count = counts.failed + counts.unreachable + undecided + counts.rescued;
-        let complete = self.options.is_whole_project
-            && (self.is_destroy() || self.records.ledger_usage.has_play(host))
+        let has_finished = (self.is_destroy() || self.records.ledger_usage.has_play(host))
             && !self.records.partial_plays.has_unknown_tasks()
             && !self.is_stopped()
             && matches!(host_exit, None | Some(HostExit::Ended))
@@ -314,7 +313,8 @@ impl Run {
             ok: counts.ok + received,
             changed: counts.changed + received,
             failed: counts.failed + counts.unreachable,
-            complete,
+            complete: has_finished && self.options.is_whole_project,
+            limited: has_finished && self.options.is_only_limited,
             formerly,
         })
     }

@@ -23,8 +23,8 @@ pub(crate) struct OpenChange {
     pub(crate) dependents: Arc<Dependents>,
     /// False for a command, which an undo does not revert.
     pub(crate) is_undoable: bool,
-    /// True once a whole include has run for it. Nothing marks the end of that before the play's.
-    pub(crate) awaits_end_of_play: bool,
+    /// The step ID of an include that runs because of it. All tasks of that include are dependents.
+    pub(crate) running_include: Option<u32>,
 }
 
 #[derive(Default)]

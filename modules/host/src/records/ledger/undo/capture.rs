@@ -57,6 +57,9 @@ pub fn begin_undo_recording(
 /// Records which services a task's files feed, and which backups hold its secrets. Call it
 /// after [`begin_undo_recording`].
 pub fn record_task_context(host: &mut Host, request: &Request) {
+    let place =
+        request.recording.task.as_ref().map(|task| format!("{} {}", task.place, request.module));
+    recorder::last_rules::begin_task(host, place.as_deref());
     let Some(capture) = host.memory.agent.get_mut::<Capture>() else { return };
     let handlers = request.notifications.handlers.iter();
     capture.handlers =

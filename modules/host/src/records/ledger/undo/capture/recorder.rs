@@ -1,5 +1,6 @@
 //! Writes the old and new states of a request's resources to the undo log.
 
+pub(super) mod last_rules;
 mod new_directory;
 
 use crate::Host;
@@ -250,7 +251,9 @@ impl Recorder<'_> {
 
     /// Records a resource's current state and keeps its content.
     pub(super) fn watch(&mut self, resource: Resource, options: ObserveOptions) {
-        let Observation { state, content } = match observe(self.host, &resource, options) {
+        let known = last_rules::take(self.host, &resource);
+        let observed = known.map_or_else(|| observe(self.host, &resource, options), Ok);
+        let Observation { state, content } = match observed {
             Ok(observation) => observation,
             Err(error) => return self.add_error(&resource.label(), &error),
         };
@@ -396,6 +399,10 @@ impl Recorder<'_> {
             Ok(observation) => observation,
             Err(error) => return self.add_error(&label, &error),
         };
+        if resource.kind() == Some(Kind::IptablesRule) {
+            let observation = Observation { state: state.clone(), content: content.clone() };
+            last_rules::keep(self.host, &resource, observation);
+        }
         if is_private
             && let Err(why) = self.writer.settle_private_backup(&resource, content.as_deref())
         {
@@ -508,14 +515,8 @@ impl Recorder<'_> {
                 }
             }
             Mechanism::Iptables => {
-                for program in ["iptables", "ip6tables"] {
-                    if program == "iptables" || self.host.has_program("ip6tables-save") {
-                        self.watch(
-                            Resource::new(Kind::IptablesRule, program),
-                            ObserveOptions::CONTENT,
-                        );
-                    }
-                }
+                let program = if name.starts_with("ip6tables ") { "ip6tables" } else { "iptables" };
+                self.watch(Resource::new(Kind::IptablesRule, program), ObserveOptions::CONTENT);
             }
             Mechanism::Ufw => self.watch_ufw(),
             _ => self.add_irreversible(&label, UNSUPPORTED_REASON),
