@@ -7,6 +7,7 @@ mod directories;
 mod earlier_build;
 mod explain;
 mod fleet;
+mod gaps;
 mod hostvars;
 mod install;
 mod inventory;
@@ -79,6 +80,9 @@ enum Benchmark {
         #[arg(long, default_value_t = 10_000)]
         hosts: usize,
     },
+    /// Time each command and the commonest modules at two sizes, compared with ansible-core, and list
+    /// the worst gap first
+    Gaps(gaps::Options),
     /// Time a filter that receives all of `hostvars`, for 10 and 100 hosts
     Hostvars,
     /// Time loading a large inventory and half of it, compared with ansible-inventory
@@ -221,6 +225,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         }
         Some(Benchmark::Explain { hosts }) => explain::measure(*hosts, cli.rounds),
         Some(Benchmark::Folders { files }) => directories::measure(*files),
+        Some(Benchmark::Gaps(options)) => gaps::measure(options, &peers::ensure_installed()?),
         Some(Benchmark::Hostvars) => hostvars::measure(cli.rounds),
         Some(Benchmark::Install { count }) => {
             install::measure(*count, cli.rounds, &peers::ensure_installed()?.join("ansible-galaxy"))

@@ -9,6 +9,8 @@ use tests::Program;
 const DIRECTORY_FILES: usize = 1000;
 const COMMAND_COPY_PAIRS: usize = 150;
 const TEMPLATE_TASKS: usize = 30;
+const PLAYS: usize = 30;
+const VARIABLE_FILES: usize = 200;
 
 /// One run of `engine`.
 pub(super) struct Step {
@@ -53,7 +55,7 @@ pub(super) struct Workload {
     pub(super) steps: &'static [Step],
 }
 
-pub(super) const WORKLOADS: [Workload; 4] = [
+pub(super) const WORKLOADS: [Workload; 6] = [
     Workload {
         name: "directory",
         write: write_directory,
@@ -70,6 +72,12 @@ pub(super) const WORKLOADS: [Workload; 4] = [
         steps: &[PLAN],
     },
     Workload { name: "templates", write: write_templates, steps: &[FIRST_APPLY, SECOND_APPLY] },
+    Workload {
+        name: "recurse and find",
+        write: write_recursion,
+        steps: &[FIRST_APPLY, SECOND_APPLY],
+    },
+    Workload { name: "plays and variable files", write: write_plays, steps: &[PLAN] },
 ];
 
 fn write_directory(project: &Path) -> io::Result<()> {
@@ -79,6 +87,24 @@ fn write_directory(project: &Path) -> io::Result<()> {
         fs::write(directory.join(number.to_string()), format!("line {number:04}\n").repeat(100))?;
     }
     write_play(project, &["copy: {src: tree, dest: '{{ target }}/'}"], 1)
+}
+
+fn write_recursion(project: &Path) -> io::Result<()> {
+    let create = format!(
+        "shell: {{cmd: 'touch $(seq {DIRECTORY_FILES})', chdir: '{{{{ target }}}}', creates: '1'}}"
+    );
+    let recurse = "file: {path: '{{ target }}', owner: root, mode: 'u=rwX,go=', recurse: true}";
+    write_play(project, &[&create, recurse, "find: {paths: '{{ target }}'}"], 1)
+}
+
+fn write_plays(project: &Path) -> io::Result<()> {
+    fs::create_dir(project.join("host_vars"))?;
+    for number in 0..VARIABLE_FILES {
+        fs::write(project.join(format!("host_vars/n{number}.yaml")), "a: 1\nb: [x, y]\nc: text\n")?;
+    }
+    write_play(project, &["copy: {content: x, dest: '{{ target }}/x'}"], 1)?;
+    let playbook = project.join("site.yaml");
+    fs::write(&playbook, fs::read_to_string(&playbook)?.repeat(PLAYS))
 }
 
 fn write_pairs(project: &Path, program: &str) -> io::Result<()> {
