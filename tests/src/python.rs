@@ -25,8 +25,8 @@ pub fn ensure_venv(name: &str, packages: &[&str]) -> Result<PathBuf, Failure> {
     ensure_venv_with(Path::new("python3"), name, packages)
 }
 
-/// Like [`ensure_venv`], with a Python that current versions of ansible-core support. Debian 12
-/// has none.
+/// Like [`ensure_venv`], with a Python that current versions of ansible-core support. Debian 12's
+/// is too old, and the latest is too new.
 ///
 /// # Errors
 /// If Python or the packages cannot be installed.

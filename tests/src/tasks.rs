@@ -22,6 +22,11 @@ impl HostFixture {
         HostFixture::of(Hosts::for_test_on(kind, 1, packages))
     }
 
+    /// Boots a host for tests of how the agent reaches it.
+    pub fn without_agent() -> HostFixture {
+        HostFixture::of(Hosts::for_test_without_agent(1, &[]))
+    }
+
     fn of(hosts: Hosts) -> HostFixture {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory(hosts.kind().login()))

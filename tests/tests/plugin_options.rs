@@ -2,13 +2,13 @@
 
 use std::process::Command;
 use tests::program::{binary_path, repository_root};
-use tests::python::ensure_venv;
+use tests::python::ensure_ansible_venv;
 
 #[test]
 #[ignore = "needs Ansible from PyPI"]
 fn every_option_is_honoured_or_refused() {
-    // Only `ansible-doc` is needed, and this release still runs on Python 3.11.
-    let ansible = ensure_venv("ansible-core-2.19.3", &["ansible-core==2.19.3"]).unwrap();
+    // Only `ansible-doc` is needed.
+    let ansible = ensure_ansible_venv("ansible-core-2.21.5", &["ansible-core==2.21.5"]).unwrap();
     let output = Command::new("python3")
         .arg("-B")
         .arg(repository_root().join("tests/comparisons/plugins/run.py"))

@@ -7,6 +7,7 @@
 
 mod cloud_image;
 mod image;
+mod installed_agent;
 mod kind;
 mod machine;
 mod partition;
@@ -322,7 +323,21 @@ impl Hosts {
     /// # Panics
     /// If the hosts cannot be started.
     pub fn for_test_on(kind: Kind, count: usize, packages: &[&str]) -> Hosts {
-        match Hosts::start_kind(kind, count, &[packages]) {
+        // Hardened hosts exist to make the agent's delivery difficult.
+        let agent = if kind == Kind::Hardened { None } else { installed_agent::select() };
+        Hosts::for_test_with(kind, count, packages, agent.as_deref())
+    }
+
+    /// Like [`Hosts::for_test`], for tests of how the agent reaches a host.
+    ///
+    /// # Panics
+    /// If the hosts cannot be started.
+    pub fn for_test_without_agent(count: usize, packages: &[&str]) -> Hosts {
+        Hosts::for_test_with(Kind::Plain, count, packages, None)
+    }
+
+    fn for_test_with(kind: Kind, count: usize, packages: &[&str], files: Option<&Path>) -> Hosts {
+        match Hosts::create(kind, count, &[packages], files) {
             Ok(mut hosts) => {
                 hosts.transport = BusTransport::start_if_selected(&hosts);
                 hosts

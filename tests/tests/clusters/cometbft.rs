@@ -282,6 +282,9 @@ fn slips_in_an_upgrade_do_not_halt_the_chain() {
     network.expect_chain(&[0, 1], "0.40");
 
     network.sh(3, "systemctl stop cometbft");
+    // A block now needs the vote of the node that was cut off. A plan made before it votes would
+    // restart it, and soon be stale.
+    network.expect_chain(&[0, 1], "0.40");
     network.keeping_quorum(|| network.deploy(|_| ()));
     network.expect_chain(&VALIDATORS, "0.40");
 }

@@ -45,7 +45,7 @@ fn booleans_and_numbers_give_the_same_plan_as_strings() {
     let required = json!({
         "loom_binary": binary_path("loom"),
         "quorum_binary": binary_path("geth"), "quorum_bootnode_binary": binary_path("bootnode"),
-        "ethereum_client": checkout.path("client.tar.gz"),
+        "jubatus_clients": [], "ethereum_client": checkout.path("client.tar.gz"),
         "cluster_secret": "a long random text", "stack_image": "app:1",
     });
     let group = json!({"hosts": {"node-0": {}}, "vars": required});
@@ -56,15 +56,16 @@ fn booleans_and_numbers_give_the_same_plan_as_strings() {
 
     for playbook in ["loom", "quorum", "jubatus", "ethereum", "swarm"] {
         let site = format!("playbooks/{playbook}/site.yaml");
-        let plan = |variables: &str| {
-            let args = ["plan", "-i", "hosts.yaml", "-i", "groups.json", &site, "-e", variables];
+        let plan = |variables: Map<String, Value>| {
+            // A plan would hide values from the command line that go into private files.
+            std::fs::write(checkout.path("vars.json"), json!(variables).to_string()).unwrap();
+            let args = ["plan", "-i", "hosts.yaml", "-i", "groups.json", &site, "-e", "@vars.json"];
             let run = Program::engine(args, &checkout.home(), &checkout.root()).run();
             run.expect_exit(0).out
         };
         let changed = changed_defaults(playbook);
         assert!(changed.values().any(Value::is_boolean), "{playbook}: {changed:?}");
-        let words: Vec<String> =
-            changed.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        assert_eq!(plan(&words.join(" ")), plan(&json!(changed).to_string()), "{playbook}");
+        let strings = changed.iter().map(|(name, value)| (name.clone(), value.to_string().into()));
+        assert_eq!(plan(strings.collect()), plan(changed), "{playbook}");
     }
 }

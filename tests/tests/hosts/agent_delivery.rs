@@ -27,7 +27,7 @@ const CONTAINER_CLIENTS: [(&str, &str, &str); 6] = [
 
 /// Boots a host with the programs under test and the playbook in `/srv`.
 fn boot_host() -> Hosts {
-    let hosts = Hosts::for_test(1, &["opendoas", "systemd-container", "xz-utils"]);
+    let hosts = Hosts::for_test_without_agent(1, &["opendoas", "systemd-container", "xz-utils"]);
     let srv = hosts.root(0).join("srv");
     for program in agents().into_iter().chain([binary_path("engine")]) {
         std::fs::copy(&program, srv.join(program.file_name().unwrap())).unwrap();

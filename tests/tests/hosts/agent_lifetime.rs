@@ -13,7 +13,7 @@ const NODE: &str = "
 
 /// Boots a host with a root login, and then a hardened one with a sudo login.
 fn on_both_hosts(test: impl Fn(&HostFixture)) {
-    test(&HostFixture::new(&[]));
+    test(&HostFixture::without_agent());
     test(&HostFixture::on(Kind::Hardened, &[]));
 }
 
@@ -60,7 +60,7 @@ fn later_tasks_get_new_sessions_and_find_no_idle_agent() {
 #[test]
 #[ignore = "needs test hosts"]
 fn records_and_the_lock_survive_and_a_converged_run_ends_no_agent() {
-    let host = HostFixture::new(&[]);
+    let host = HostFixture::without_agent();
     let tasks = "
 - {copy: {dest: /home/carol/a, content: a}, become_user: carol}
 - command: cp /home/carol/.local/state/engine/lock.json /srv/lock creates=/srv/lock
@@ -81,7 +81,7 @@ fn records_and_the_lock_survive_and_a_converged_run_ends_no_agent() {
 #[test]
 #[ignore = "needs test hosts"]
 fn without_root_a_become_user_gets_a_private_copy_outside_its_home() {
-    let host = HostFixture::new(&[]);
+    let host = HostFixture::without_agent();
     host.sh("useradd -m app; echo 'carol ALL=(app) NOPASSWD:ALL' >/etc/sudoers");
     let apply = [APPLY, &["-e", "ansible_user=carol"]].concat();
     host.engine(&apply, "- {ping: {}, become_user: app}").expect_exit(0);

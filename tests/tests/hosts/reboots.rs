@@ -1,7 +1,7 @@
 //! A host's records survive reboots during an apply.
 
 use std::path::Path;
-use tests::{Hosts, Program};
+use tests::{Hosts, Program, poll_until};
 
 const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 
@@ -39,7 +39,13 @@ fn handlers_at_and_after_a_reboot_run_once() {
     for method in ["module", "command"] {
         let boot = hosts.sh(0, BOOT_ID);
         engine(directory.path(), &format!("apply --yes -e method={method}"));
-        assert_ne!(hosts.sh(0, BOOT_ID), boot, "{method}");
+        // Only the module waits for the boot. After the command, the apply may end during the shutdown.
+        let has_rebooted = || {
+            let output = hosts.run(0, BOOT_ID).unwrap();
+            (output.status.success() && output.stdout != boot.as_bytes()).then_some(())
+        };
+        let rebooted = if method == "module" { has_rebooted() } else { poll_until(has_rebooted) };
+        assert!(rebooted.is_some(), "{method}");
         engine(directory.path(), &format!("plan --detailed-exitcode -e method={method}"));
         engine(directory.path(), "drift");
         assert_eq!(

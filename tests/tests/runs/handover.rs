@@ -14,7 +14,8 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Fixture {
-        let (hosts, directory) = (Hosts::for_test(1, &[]), tempfile::tempdir().unwrap());
+        let (hosts, directory) =
+            (Hosts::for_test_without_agent(1, &[]), tempfile::tempdir().unwrap());
         std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
         for agent in ["engine-agent", "engine-core-agent"] {
             std::fs::copy(
