@@ -441,7 +441,8 @@ mod tests {
             (true, vec!["m-0:/b".to_string(), "m-1:/b".to_string()])
         );
         assert_eq!(volume.options, [("nfs.disable".to_string(), "on".to_string())]);
-        assert_eq!(parse_volume_info(text, "other"), Some(Volume::default()));
+        let created = Volume { was_never_started: true, ..Volume::default() };
+        assert_eq!(parse_volume_info(text, "other"), Some(created));
         assert_eq!(parse_volume_info(text, "gone"), None);
     }
 
