@@ -218,6 +218,14 @@ fn expect_new_address_refused(cluster: &Cluster) {
     cluster.plan(0, &[]);
 }
 
+/// Waits until a manager is in contact with the swarm's leader. Before that, it refuses every request.
+fn wait_for_leader(cluster: &Cluster, index: usize) {
+    let list = "docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' 2>&1 || true";
+    let nodes = || cluster.hosts.sh(index, list);
+    let elected = poll_for(Duration::from_secs(180), || nodes().contains(" Leader").then_some(()));
+    assert!(elected.is_some(), "{}", nodes());
+}
+
 /// Cuts off the primary swarm-0 until swarm-1 has taken over, and then brings it back.
 fn bring_back_former_primary(cluster: &Cluster) {
     let hosts = &cluster.hosts;
@@ -240,6 +248,7 @@ fn bring_back_former_primary(cluster: &Cluster) {
 
     hosts.sh(2, "systemctl restart postgresql@15-main");
     expect_replicated("followed");
+    wait_for_leader(cluster, 0);
     cluster.converge_and_check();
 }
 
@@ -388,12 +397,8 @@ fn three_servers_become_a_cluster_that_survives_one() {
         cluster.hosts.replace(lost).unwrap();
         close_ports(&cluster.hosts, lost);
         cluster.expect_written(2, word);
-        let leader = "docker node ls --format '{{.Hostname}} {{.ManagerStatus}}' 2>&1 || true";
-        let has_leader = |index: &usize| cluster.hosts.sh(*index, leader).contains(" Leader");
-        let elected =
-            poll_for(Duration::from_secs(180), || survivors.iter().all(has_leader).then_some(()));
-        assert!(elected.is_some(), "{}", cluster.hosts.sh(2, leader));
         for index in survivors {
+            wait_for_leader(&cluster, index);
             assert_eq!(cluster.hosts.sh(index, &format!("cd /mnt/shared && {LIST_FILES}")), files);
         }
         let refusal = format!("{name} is not in the swarm yet");
