@@ -523,6 +523,11 @@ fn a_failover_loses_no_acknowledged_write() {
     cluster.expect_written(0, "restarted");
     assert_eq!(query_locally(&cluster, 0, "TABLE kept"), "acknowledged");
 
+    // With a server left, the leading Pgpool searches for a primary, and the apply below arrives before
+    // the others know of the failover.
+    let pcp = "PCPPASSFILE=/etc/pgpool2/cluster/pcp.pass pcp_attach_node -h 127.0.0.1 -U pgpool -w";
+    hosts.sh(2, &format!("{pcp} -n 0"));
+
     // One standby of two may lack the last write, so it is not promoted. An apply repairs the cluster.
     hosts.sh(1, "systemctl stop postgresql@15-main");
     hosts.sh(2, "systemctl stop postgresql@15-main");

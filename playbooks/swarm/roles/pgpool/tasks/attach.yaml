@@ -4,19 +4,14 @@
     PCPPASSFILE: "{{ pgpool_etc }}/pcp.pass"
   block:
     - name: Read Pgpool's status of the servers
-      command: pcp_node_info {{ pgpool_login }} --all
+      shell: pcp_node_info {{ pgpool_leader_login }} --all
       register: pgpool_status
       check_mode: false
       changed_when: false
       failed_when: false
 
     # The fields of a line are the address, port, status code, weight, status, actual status and role.
-    - name: Attach a server that Pgpool has given up on
-      command: pcp_attach_node {{ pgpool_login }} --node-id={{ (pgpool_servers | map('first') | list).index(pgpool_down | first) }}
-      register: pgpool_attached
-      until: pgpool_attached is succeeded
-      retries: "{{ cluster_timeout }}"
-      delay: 1
+    - name: Give Pgpool a primary
       vars:
         pgpool_servers: "{{ pgpool_status.stdout_lines | default([]) | map('split') | list }}"
         pgpool_down: >-
@@ -25,3 +20,19 @@
       when:
         - pgpool_down | length > 0
         - pgpool_servers | rejectattr('2', 'equalto', '3') | selectattr('6', 'equalto', 'primary') | list | length == 0
+      block:
+        - name: Attach a server that Pgpool has given up on
+          shell: pcp_attach_node {{ pgpool_leader_login }} --node-id={{ (pgpool_servers | map('first') | list).index(pgpool_down | first) }}
+          register: pgpool_attached
+          until: pgpool_attached is succeeded
+          retries: "{{ cluster_timeout }}"
+          delay: 1
+
+        # The request may wait behind a failover.
+        - name: Wait until Pgpool has a primary
+          shell: pcp_node_info {{ pgpool_leader_login }} --all | awk '$3 != 3 && $7 == "primary" { found = 1 } END { exit !found }'
+          register: pgpool_repaired
+          until: pgpool_repaired is succeeded
+          retries: "{{ cluster_timeout }}"
+          delay: 1
+          changed_when: false

@@ -11,4 +11,7 @@ pgpool_members_digest: >-
 pgpool_joining: >-
   {{ cluster_in_run | map('extract', hostvars) | selectattr('pgpool_members.changed') | map(attribute='inventory_hostname') | list }}
 pgpool_waves: "{{ ([pgpool_joining] if pgpool_joining else []) + cluster_in_run | reject('in', pgpool_joining) | batch(1) | list }}"
-pgpool_login: --host=127.0.0.1 --port={{ pgpool_pcp_port }} --username=pgpool --no-password
+pgpool_login: --port={{ pgpool_pcp_port }} --username=pgpool --no-password
+# During a failover, only the leading Pgpool has the new status. Its address ends the first line of `pcp_watchdog_info`.
+pgpool_leader_login: >-
+  --host="$(pcp_watchdog_info --host=127.0.0.1 {{ pgpool_login }} | awk 'NR == 1 { print $NF }')" {{ pgpool_login }}
