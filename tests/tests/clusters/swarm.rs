@@ -154,6 +154,15 @@ impl Cluster {
         self.hosts.sh(index, &line).trim().to_owned()
     }
 
+    /// Returns each keeper's addresses, and what its Pgpool has logged about failovers and elections.
+    fn pgpool_logs(&self) -> String {
+        let events = "execute command|romot|set new primary|starting (deg|fail)|state changed|quorum|escalat";
+        let line = format!(
+            "hostname; ip -br addr; journalctl -u pgpool2 | grep -E '{events}' | tail -n 40"
+        );
+        [0, 1, 2].map(|index| self.hosts.sh(index, &line)).join("\n")
+    }
+
     /// Waits until a word can be written to the database through the virtual IP.
     #[track_caller]
     fn expect_written(&self, index: usize, word: &str) {
@@ -170,7 +179,11 @@ impl Cluster {
             if output.ends_with(word) {
                 return;
             }
-            assert!(Instant::now() < end, "the database does not accept writes: {output}");
+            assert!(
+                Instant::now() < end,
+                "the database does not accept writes: {output}\n{}",
+                self.pgpool_logs()
+            );
             std::thread::sleep(Duration::from_millis(500));
         }
     }
