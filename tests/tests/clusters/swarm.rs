@@ -160,7 +160,9 @@ impl Cluster {
         let line = format!(
             "hostname; ip -br addr; journalctl -u pgpool2 | grep -E '{events}' | tail -n 40"
         );
-        [0, 1, 2].map(|index| self.hosts.sh(index, &line)).join("\n")
+        // A keeper may be unplugged.
+        let log = |index| self.hosts.run(index, &line).unwrap().stdout;
+        String::from_utf8_lossy(&[0, 1, 2].map(log).concat()).into_owned()
     }
 
     /// Waits until a word can be written to the database through the virtual IP.
