@@ -480,6 +480,16 @@ fn query_locally(cluster: &Cluster, index: usize, sql: &str) -> String {
     cluster.hosts.sh(index, &format!("{psql} \"{sql}\" 2>&1 || echo \"exit $?\"")).trim().to_owned()
 }
 
+/// Makes every Pgpool wait for an answer from the primary swarm-0, by locking the view that it reads.
+fn delay_replication_checks(cluster: &Cluster) {
+    let lock = "SET allow_system_table_mods = on; BEGIN; \
+        ALTER VIEW pg_stat_replication RENAME TO locked; SELECT pg_sleep(3600)";
+    cluster.hosts.sh(0, &format!("systemd-run --uid=postgres psql -p 5433 postgres -c '{lock}'"));
+    let waiting = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'";
+    let all_wait = || (query_locally(cluster, 0, waiting) == "3").then_some(());
+    assert!(poll_for(Duration::from_secs(60), all_wait).is_some(), "the checks are not delayed");
+}
+
 #[test]
 #[ignore = "needs test hosts"]
 fn a_failover_loses_no_acknowledged_write() {
@@ -519,6 +529,7 @@ fn a_failover_loses_no_acknowledged_write() {
     hosts.sh(0, &format!("kill -STOP {sender}"));
     assert_eq!(query_locally(&cluster, 0, "CREATE TABLE kept AS SELECT 'acknowledged'"), "");
     hosts.sh(0, "systemctl stop postgresql-fence");
+    delay_replication_checks(&cluster);
     hosts.unplug(0).unwrap();
     cluster.expect_written(2, "promoted");
     assert_eq!(query_locally(&cluster, 2, "SELECT pg_is_in_recovery()"), "f");
