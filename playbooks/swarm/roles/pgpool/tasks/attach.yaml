@@ -3,6 +3,15 @@
   environment:
     PCPPASSFILE: "{{ pgpool_etc }}/pcp.pass"
   block:
+    # A plan must tolerate a Pgpool that does not run yet, but an apply must not skip the repair during an election.
+    - name: Wait until the leading Pgpool responds
+      shell: pcp_node_count {{ pgpool_leader_login }}
+      register: pgpool_leader
+      until: pgpool_leader is succeeded
+      retries: "{{ cluster_timeout }}"
+      delay: 1
+      changed_when: false
+
     - name: Read Pgpool's status of the servers
       shell: pcp_node_info {{ pgpool_leader_login }} --all
       register: pgpool_status
