@@ -88,7 +88,7 @@ package postgresql15-server postgresql15 "$postgres"
 mkdir postgresql15-contrib
 package postgresql15-contrib postgresql15-server
 
-bring pgpool-II /usr/sbin/pgpool
+bring pgpool-II /usr/sbin/pgpool /usr/sbin/pcp_*
 cat >pgpool-II/usr/lib/systemd/system/pgpool-II.service <<'UNIT'
 [Service]
 User=postgres
